@@ -1,4 +1,4 @@
-"""/api/alerts: list, replace and test alert rules, and test receivers."""
+"""/api/alerts: list, edit and test alert rules, and test receivers."""
 
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api.actions import query_bridge, run_action
@@ -6,13 +6,16 @@ from dashboard.api.routing import Done, Router
 from zkbridge.protocol import calls
 from zkbridge.protocol.alerts import (
     AlertRules,
-    ChangeRules,
+    CreateRule,
+    DeleteRule,
     EvaluateRule,
     NotifyReceiver,
     ReceiverTestResult,
     RuleTestResult,
+    SavedRule,
+    UpdateRule,
 )
-from zkbridge.protocol.base import Request
+from zkbridge.protocol.base import Message, Request
 
 router = Router("alerts", "/alerts")
 
@@ -22,16 +25,20 @@ async def list_rules(request: ApiRequest) -> AlertRules:
     return await query_bridge(request, calls.ALERTS_READ, Request())
 
 
-@router.put("", summary="Replace alert rules")
-async def replace_rules(request: ApiRequest, body: ChangeRules) -> Done[AlertRules]:
-    """Replace all rules. The new rules persist across restarts, and override the configured rules until a reset."""
-    target = "as configured" if body.rules is None else ", ".join(body.rules)[:200]
-    return await run_action(request, calls.ALERTS_CHANGE, body, target)
+@router.post("/rules", summary="Create an alert rule")
+async def create_rule(request: ApiRequest, body: CreateRule) -> Done[SavedRule]:
+    return await run_action(request, calls.ALERTS_CREATE, body, body.name)
 
 
-@router.delete("", summary="Reset alert rules to the configuration")
-async def reset_rules(request: ApiRequest) -> Done[AlertRules]:
-    return await replace_rules(request, ChangeRules(None))
+@router.put("/rules/{name}", summary="Change an alert rule")
+async def update_rule(request: ApiRequest, body: UpdateRule) -> Done[SavedRule]:
+    """Replace the settings of a rule that is not in the configuration file, unless it has changed since it was read."""
+    return await run_action(request, calls.ALERTS_UPDATE, body, body.name)
+
+
+@router.delete("/rules/{name}", summary="Delete an alert rule")
+async def delete_rule(request: ApiRequest, query: DeleteRule) -> Done[Message]:
+    return await run_action(request, calls.ALERTS_DELETE, query, query.name)
 
 
 @router.post("/test", summary="Test an alert rule")

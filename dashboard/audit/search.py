@@ -27,6 +27,9 @@ _LAB_ACTIONS = (
 ACTIONS = (
     *(name for name in lab.list_offered() if name not in ("audit.read", "users.manage", HEALTH_SECURITY)),
     *(_LAB_ACTIONS if settings.HAS_LAB else ()),
+    "alerts.create",
+    "alerts.update",
+    "alerts.delete",
     "alerts.test",
     "alerts.notify",
     "health.unsilence",

@@ -203,13 +203,15 @@ export const incidentHandler: RequestHandler = ({ pathname }): IncidentReport | 
 };
 
 export const ALERTS: Alerts = {
-  rules: { lag: { kind: "lag", severity: "warning", description: "a server is more than 100 transactions behind" } },
+  rules: {
+    lag: { kind: "lag", severity: "warning", description: "a server is more than 100 transactions behind" },
+    config: { kind: "missing", severity: "critical", description: "/config does not exist", is_configured: true },
+  },
   routes: [{}],
   receivers: {
     ops: { state: "ok" },
     pager: { state: "failing", queued: 3, dropped: 2, since: NOW - 40_000, error: "connection refused" },
   },
-  changed_at: NOW - DAY_MS,
 };
 
 export interface HealthSample {

@@ -22,7 +22,7 @@ from tests import ROOT
 from tests.unit.upgrades import formats
 from tests.unit.zkbridge.features.znodes import children_fixture
 from zkbridge.features.health.check import Check
-from zkbridge.features.health.rules import DEFAULT_RULES
+from zkbridge.features.health.rule_kinds import KINDS
 from zkbridge.features.history.migration import FORMATS
 from zkbridge.protocol import schema
 
@@ -35,10 +35,26 @@ BUILT_IN_CHECKS = frozenset(
 )
 '''
 
+RULE_KEYS_TEMPLATE = '''\
+"""The required and the optional keys of each kind of rule. ``make schemas`` generates this file."""
+
+KEYS_BY_KIND: dict[str, tuple[list[str], list[str]]] = {{
+{}}}
+'''
+
+
+def render_rule_keys() -> str:
+    lines = []
+    for name, kind in KINDS.items():
+        required = [field.key for field in kind.fields if not field.is_optional]
+        optional = [*(field.key for field in kind.fields if field.is_optional), *kind.shared_keys]
+        lines.append(f'    "{name}": ({json.dumps(required)}, {json.dumps(optional)}),\n')
+    return RULE_KEYS_TEMPLATE.format("".join(lines))
+
 
 def render_check_ids() -> str:
     """List the checks that are module-level constants, and those of the default rules."""
-    ids = set(DEFAULT_RULES)
+    ids = {kind.built_in.check for kind in KINDS.values() if kind.built_in}
     for file in ROOT.glob("zkbridge/**/*.py"):
         if "= Check(" in file.read_text("utf-8"):
             module = importlib.import_module(".".join(file.relative_to(ROOT).with_suffix("").parts))
@@ -57,6 +73,7 @@ def render_endpoint_schema() -> str:
 
 def render_files() -> Iterator[tuple[Path, str]]:
     yield ROOT / "zkbridge/common/check_ids.py", render_check_ids()
+    yield ROOT / "zkbridge/common/rule_keys.py", render_rule_keys()
     yield ROOT / "static/src/live/protocol.schema.json", json.dumps(schema.build_schema(), indent=1) + "\n"
     yield ROOT / "static/src/api/endpoints.schema.json", render_endpoint_schema()
     yield ROOT / "static/test/playback/windows.json", children_fixture.render()

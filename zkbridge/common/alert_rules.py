@@ -4,17 +4,19 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Mapping, Sequence
-from typing import Any, Literal, NamedTuple, get_args
+from typing import Any, Literal
 
 import msgspec
 
 from zkbridge.common.check_ids import BUILT_IN_CHECKS
-from zkbridge.protocol.alerts import Route, RuleKind
+from zkbridge.common.rule_keys import KEYS_BY_KIND
+from zkbridge.protocol.alerts import Route
 from zkbridge.protocol.problems import SEVERITIES, Severity
 from zkbridge.protocol.topics import InvalidTopicError, check_path
 
 MAX_RULES = 50
 MAX_ROUTES = 50
+MAX_NAME_LENGTH = 60
 MAX_TEXT_LENGTH = 500
 
 RECEIVER_NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,59}")
@@ -28,43 +30,17 @@ _RULE_NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9 ._-]{0,59}")
 _COMMON_KEYS = ("kind", "severity", "clear_for", "to", "text")
 
 
-class _Keys(NamedTuple):
-    required: tuple[str, ...]
-    optional: tuple[str, ...] = ("for", "clear")
-
-
-_KEYS_BY_KIND = {
-    "lag": _Keys(("above",)),
-    "latency": _Keys(("above",)),
-    "sessions": _Keys(("above",)),
-    "requests": _Keys(("above",)),
-    "response_bytes": _Keys(("above",)),
-    "members": _Keys(("path", "below")),
-    "missing": _Keys(("path",), ("for",)),
-    "children": _Keys(("path", "above")),
-    "changed": _Keys(("path",), ("recursive",)),
-    "failover": _Keys((), ("path",)),
-}
-
-
 class Rule(msgspec.Struct, frozen=True, omit_defaults=True):
     """A user-defined check.
 
     Its problem becomes active once the rule has been breached for ``for_seconds``, and is resolved once the condition
     has been clear for ``clear_for`` seconds.
 
-    Most rules are breached when their value exceeds ``above``, and clear when the value is at most ``clear``. The units
-    are transactions for ``lag``, milliseconds for ``latency``, and ended sessions per minute for ``sessions``.
-    ``requests`` and ``response_bytes`` are per server and second.
-
-    A ``members`` rule is breached when the group at ``path`` has fewer than ``below`` members, and clears when the
-    group has at least ``clear`` members. ``missing`` and ``children`` are about the znode at ``path``.
-
-    ``changed`` and ``failover`` have no pending period, and last until nothing has happened for ``clear_for`` seconds.
-    Without a ``path``, ``failover`` is about the ensemble.
+    A rule with a threshold is breached when its value exceeds ``above`` or is less than ``below``, and clears when the
+    value is back at ``clear``. `zkbridge.features.health.rule_kinds` declares the kinds, and which keys each has.
     """
 
-    kind: RuleKind
+    kind: str
     severity: Severity = "warning"
     for_seconds: float = msgspec.field(name="for", default=10)
     clear_for: float = 10
@@ -78,10 +54,8 @@ class Rule(msgspec.Struct, frozen=True, omit_defaults=True):
     """Text to add to notifications, such as a link to a runbook."""
     recursive: bool = False
     """Whether a ``changed`` rule includes the descendants of ``path``."""
-
-    @property
-    def is_about_occurrences(self) -> bool:
-        return self.kind in ("changed", "failover")
+    former_names: tuple[str, ...] = ()
+    """The names that it had to give up to the configuration. Their routes still apply. Users cannot set this."""
 
     @property
     def threshold(self) -> float:
@@ -93,7 +67,7 @@ class Rule(msgspec.Struct, frozen=True, omit_defaults=True):
         """The value at which the condition clears."""
         if self.clear is not None:
             return self.clear
-        return self.threshold if self.kind == "members" else self.threshold * DEFAULT_CLEAR_RATIO
+        return self.threshold if self.below else self.threshold * DEFAULT_CLEAR_RATIO
 
 
 class InvalidRuleError(ValueError):
@@ -112,7 +86,7 @@ def parse_rules(tables: Any) -> dict[str, Rule]:
         raise InvalidRuleError("must be tables [clusters.NAME.alerts.RULE].")
     if len(tables) > MAX_RULES:
         raise InvalidRuleError(f"has {len(tables)} rules, but the limit is {MAX_RULES}.")
-    return {name: _parse_rule(name, table) for name, table in tables.items()}
+    return {name: parse_rule(name, table) for name, table in tables.items()}
 
 
 def parse_routes(tables: Any, rule_names: Collection[str]) -> tuple[Route, ...]:
@@ -148,33 +122,31 @@ def resolve_routes(routes: Sequence[Route], receivers: Mapping[str, Severity | L
     return (*routes, *own_routes)
 
 
-def _parse_rule(name: str, table: Any) -> Rule:
+def parse_rule(name: str, table: Any) -> Rule:
     if not _RULE_NAME_PATTERN.fullmatch(name):
         message = "the name must be 1 to 60 letters, digits, spaces, '.', '_' or '-', starting with a letter or digit."
         raise InvalidRuleError(message, name[:60])
     if not isinstance(table, dict):
         raise InvalidRuleError("must be a table.", name)
     kind = table.get("kind", "")
-    if kind not in get_args(RuleKind):
-        message = (
-            f"must be one of {', '.join(get_args(RuleKind))}. Other conditions, such as a lost quorum, are built-in"
-        )
+    if not isinstance(kind, str) or kind not in KEYS_BY_KIND:
+        message = f"must be one of {', '.join(KEYS_BY_KIND)}. Other conditions, such as a lost quorum, are built-in"
         raise InvalidRuleError(
             f"{message} checks, which need no rule. Use routes to choose their receivers.", name, "kind"
         )
     if name in BUILT_IN_CHECKS:
         raise InvalidRuleError("the name belongs to a built-in check. Choose another one.", name)
-    keys = _KEYS_BY_KIND[kind]
-    valid_keys = (*_COMMON_KEYS, *keys.required, *keys.optional)
+    required, optional = KEYS_BY_KIND[kind]
+    valid_keys = (*_COMMON_KEYS, *required, *optional)
     for key in table:
         if key not in valid_keys:
             raise InvalidRuleError(
                 f"unknown key for the kind {kind}. Valid keys: {', '.join(valid_keys)}.", name, str(key)[:60]
             )
-    for key in keys.required:
+    for key in required:
         if key not in table:
             raise InvalidRuleError(f"is required for the kind {kind}.", name, key)
-    _check_thresholds(name, kind, table)
+    _check_thresholds(name, table)
     _check_notification(name, table)
     try:
         return msgspec.convert(table, Rule)
@@ -182,7 +154,7 @@ def _parse_rule(name: str, table: Any) -> Rule:
         raise InvalidRuleError("is not valid.", name) from None
 
 
-def _check_thresholds(name: str, kind: str, table: Mapping[str, Any]) -> None:
+def _check_thresholds(name: str, table: Mapping[str, Any]) -> None:
     for key in ("for", "clear_for"):
         if key in table and not (_is_number(table[key]) and 0 <= table[key] <= MAX_DURATION_SECONDS):
             raise InvalidRuleError(f"must be a number of seconds from 0 to {MAX_DURATION_SECONDS:,}.", name, key)
@@ -200,7 +172,7 @@ def _check_thresholds(name: str, kind: str, table: Mapping[str, Any]) -> None:
             raise InvalidRuleError(f"must be a znode path. {error.info.message}", name, "path") from None
     if "clear" in table and "above" in table and table["clear"] > table["above"]:
         raise InvalidRuleError("must not exceed the value of above.", name, "clear")
-    if "clear" in table and kind == "members" and table["clear"] < table["below"]:
+    if "clear" in table and "below" in table and table["clear"] < table["below"]:
         raise InvalidRuleError("must be at least the value of below.", name, "clear")
 
 

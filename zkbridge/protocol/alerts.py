@@ -12,10 +12,6 @@ from msgspec import Meta
 from zkbridge.protocol.base import Actor, Message, Ms, Request
 from zkbridge.protocol.problems import Severity
 
-RuleKind = Literal[
-    "lag", "latency", "members", "sessions", "requests", "response_bytes", "missing", "children", "changed", "failover"
-]
-
 Sender = Literal["", "this", "another", "unknown"]
 """Which bridge is elected to send notifications, or '' without an election. Only ``another`` stops this bridge."""
 
@@ -24,17 +20,19 @@ class AlertRule(Message, frozen=True):
     """A summary of a rule. Its settings are in `zkbridge.common.alert_rules.Rule`.
 
     Attributes:
-        description: The rule's condition.
+        description: The rule's condition, or '' if this release cannot evaluate the rule.
         receivers: The names of the receivers that are notified of the rule's problems.
         has_lost_receivers: Whether the routes apply because all of the rule's own receivers have been removed.
+        is_configured: Whether the rule is in the configuration file, and therefore read-only.
     """
 
-    kind: RuleKind
+    kind: str
     """The kind of condition."""
     severity: Severity
     description: str
     receivers: list[str] = []
     has_lost_receivers: bool = False
+    is_configured: bool = False
 
 
 class Route(Message, frozen=True):
@@ -75,14 +73,12 @@ class Alerts(Message, frozen=True):
         rules: The user-defined rules by name. A rule's name is the ``check`` of its problems.
         routes: The routes in effect.
         receivers: The receivers by name.
-        changed_at: When the rules were edited in the dashboard. None if the configured rules apply.
         heartbeat: The state of the heartbeat URL, if there is one.
     """
 
     rules: dict[str, AlertRule] = {}
     routes: list[Route] = []
     receivers: dict[str, Delivery] = {}
-    changed_at: Ms | None = None
     sender: Sender = ""
     """Which bridge is elected to send notifications, if there is an election.
 
@@ -98,22 +94,58 @@ RuleTable = Annotated[dict[str, Any], Meta(max_length=20)]
 """A rule in the same format as in the configuration file. See `zkbridge.common.alert_rules.parse_rules`."""
 
 
-class ChangeRules(Request, frozen=True):
-    """``alerts.change``: replace all rules. If ``rules`` is None, restore the rules from the configuration."""
+Version = Annotated[str, Meta(max_length=60, description="the version of the rule when it was read")]
 
-    rules: Annotated[dict[Name, RuleTable], Meta(max_length=50)] | None
-    actor: Actor = ""
+
+class CreateRule(Request, frozen=True):
+    name: Name
+    rule: RuleTable
+
+
+class UpdateRule(Request, frozen=True):
+    name: Name
+    version: Version
+    rule: RuleTable
+    new_name: Name | None = None
+
+
+class DeleteRule(Request, frozen=True):
+    name: Name
+    version: Version
+
+
+class SavedRule(Message, frozen=True):
+    version: str
+
+
+class RuleField(Message, frozen=True):
+    """A key of a rule, as the form shows it."""
+
+    key: str
+    label: str
+    type: Literal["text", "number", "checkbox"]
+    hint: str = ""
+    is_optional: bool = False
+
+
+class RuleForm(Message, frozen=True):
+    """The part of the form that is specific to a kind of rule."""
+
+    label: str
+    description: str
+    fields: tuple[RuleField, ...]
+    has_pending_period: bool
 
 
 class AlertRules(Message, frozen=True):
     """The rules in effect."""
 
     rules: dict[str, RuleTable]
+    versions: dict[str, str]
+    """The version of each rule that can be changed. Those of the configuration file have none."""
     receivers: list[str]
     """The receiver names that can be used in a rule's ``to`` field."""
-    user: str = ""
-    """The user who last edited the rules."""
-    changed_at: Ms | None = None
+    kinds: dict[str, RuleForm]
 
 
 class EvaluateRule(Request, frozen=True):

@@ -200,7 +200,9 @@ INCIDENTS_READ = _declare("incidents.read", problems.ReadIncidents, problems.Inc
 
 # Alerts
 ALERTS_READ = _declare("alerts.read", Request, alerts.AlertRules, "alerts.change")
-ALERTS_CHANGE = _declare("alerts.change", alerts.ChangeRules, alerts.AlertRules, "alerts.change")
+ALERTS_CREATE = _declare("alerts.create", alerts.CreateRule, alerts.SavedRule, "alerts.change")
+ALERTS_UPDATE = _declare("alerts.update", alerts.UpdateRule, alerts.SavedRule, "alerts.change")
+ALERTS_DELETE = _declare("alerts.delete", alerts.DeleteRule, Message, "alerts.change")
 ALERTS_TEST = _declare("alerts.test", alerts.EvaluateRule, alerts.RuleTestResult, "alerts.change", timeout_seconds=65)
 ALERTS_RELOAD = _declare("alerts.reload", Request, alerts.AlertRules, "alerts.change")  # Only the launcher calls it.
 ALERTS_NOTIFY = _declare(

@@ -11,6 +11,7 @@ import logging
 import os
 import sqlite3
 import time
+import uuid
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
@@ -42,7 +43,7 @@ PRAGMA secure_delete = ON;
 """
 
 _SCHEMA = """
--- Single values: the fingerprint, the expiry clock, and edited rules (zkbridge.features.notifications.feature).
+-- Single values: the fingerprint, the expiry clock, and edited rules (zkbridge.features.notifications.rule_store).
 CREATE TABLE state (name TEXT PRIMARY KEY, value BLOB);
 
 -- Chart rows, events and leader terms (zkbridge.storage.records).
@@ -81,8 +82,18 @@ def _connect(file: str) -> sqlite3.Connection:
     return connection
 
 
+def _add_rule_versions(connection: sqlite3.Connection) -> None:
+    # The rules may be null. If they are damaged, their reader sets them aside.
+    with contextlib.suppress(msgspec.DecodeError, UnicodeDecodeError, LookupError, TypeError, AttributeError):
+        tables = msgspec.json.decode(read_state(connection, "rules") or b"null")["rules"]
+        rules = {name: {"settings": table, "version": uuid.uuid4().hex} for name, table in tables.items()}
+        write_state(connection, "rules", msgspec.json.encode({"rules": rules, "was_override": True}))
+
+
 # The version also covers the JSON in the tables: the records, the edited rules, the markers and the recorded topics.
-DATABASE_FORMAT = FileFormat(DATABASE_FILE, _connect, SQLITE_COLUMNS_QUERY, _SCHEMA, oldest_version=4)
+DATABASE_FORMAT = FileFormat(
+    DATABASE_FILE, _connect, SQLITE_COLUMNS_QUERY, _SCHEMA, migrations=(_add_rule_versions,), oldest_version=4
+)
 
 
 class Database:

@@ -155,6 +155,8 @@ class RecordStore:
 
     async def _restore(self) -> None:
         records, observed_until_ms = await self._database.call(self._read, self.clock())
+        if self.is_restored:  # A concurrent call was first.
+            return
         self.is_restored = True
         if observed_until_ms is None:
             return

@@ -23,6 +23,7 @@ CONFIG = """
 zookeeper = "{hosts}"
 allow_changes = true
 webhook.url_env = "ALERTS_URL"
+alerts.behind = {{ kind = "lag", above = 1000 }}
 """
 ELECTION = "/search/overseer"
 VALUE_PATH = "/search/configs/products/solrconfig.xml"
@@ -150,3 +151,36 @@ def test_write_and_failover_are_shown_notified_and_found(
         find_by_time_and_path(viewer)
         subjects = [[alert["subject"] for alert in receiver.find(rule, "firing")] for rule in rules]
         assert subjects == [[VALUE_PATH], [ELECTION]]
+
+
+def test_two_tabs_lose_no_rule(pages: list[Page], servers: RunningEnsemble) -> None:
+    first = pages[0]
+    second = Page(first.tab.context, first.base_url)
+    slow = {"kind": "latency", "above": 5_000, "clear": 100}
+    assert first.request("POST", "/api/alerts/rules", {"name": "too slow", "rule": slow}).ok
+    with servers.client() as client:
+        client.ensure_path("/collections")
+        client.create("/live_nodes/a:8983_solr", ephemeral=True, makepath=True)
+        client.create("/overseer_elect/election/1-a:8983_solr-n_", ephemeral=True, sequence=True, makepath=True)
+        client.create("/overseer_elect/leader", b'{"id": "1-a:8983_solr-n_0000000000"}', ephemeral=True)
+        first.open("/?group=/live_nodes").button("Alert me…").click()
+        expect(first.tab.get_by_label("Name", exact=True)).to_have_value("Solr failover")
+    add_rule(second.open(znode_url("/collections")), "second")
+    first.button("Save rule").click()
+    expect(first.find("dialog[open]")).to_have_count(0)
+
+    for page, threshold in ((first, "6000"), (second, "7000")):
+        page.open("/health").button("Edit… too slow").click()
+        page.tab.get_by_label("Threshold").fill(threshold)
+    first.button("Save rule").click()
+    expect(first.find("dialog[open]")).to_have_count(0)
+    second.button("Save rule").click()
+    expect(second.find("dialog [role=alert]")).to_contain_text("has changed")
+
+    rules = first.request("GET", "/api/alerts").value["rules"]
+    assert list(rules) == ["behind", "too slow", "second", "Solr failover"]
+    assert rules["too slow"] == slow | {"above": 6_000}
+    expect(first.button("Edit… behind")).to_have_count(0)
+    first.button("Edit… too slow").click()
+    first.button("Delete rule").click()
+    expect(second.find("[aria-label=Rules] li b")).to_have_text(["behind", "second", "Solr failover"])

@@ -225,8 +225,8 @@ def test_add_and_evaluate_alert_rule(admin: Page) -> None:
     user.click(admin.button("Save rule"))
     expect(rules).to_contain_text("more than 100,000 transactions")
     assert user.steps == 6
-    admin.button("Reset to configured rules").click()
-    admin.button("Reset rules").click()
+    admin.button("Edit… behind").click()
+    admin.button("Delete rule").click()
     expect(rules).not_to_contain_text("100,000")
     assert find_accessibility_violations(admin) == []
 

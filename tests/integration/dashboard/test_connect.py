@@ -170,9 +170,7 @@ def test_form_asks_before_it_drops_the_history_or_leaves_data_exposed(admin: For
     fields = {"title": "moved", "zookeeper": hosts}
     assert admin.submit("save", **fields) == "ok"
     admin.wait_for_text("/api/znodes?path=/", "czxid")
-    rules = {"rules": {"slow": {"kind": "latency", "above": 500}}}
-    headers = {"Cookie": admin.cookie, "X-CSRFToken": admin.csrf}
-    assert requests.put(f"{admin.origin}/api/alerts", json=rules, headers=headers, timeout=TIMEOUT_SECONDS).ok
+    assert admin.post("/api/alerts/rules", {"name": "slow", "rule": {"kind": "latency", "above": 500}})[0] == 200
     for action in ("test", "save"):
         assert admin.submit(action, zookeeper=hosts, redacted="/zookeeper\n/typo") == "no-redacted-path same-server"
 
@@ -238,7 +236,7 @@ def test_receivers_change_without_a_restart_and_their_urls_stay_secret(
     processes = serve.running()
     assert change(action="add", receiver="first", severity="warning", url=url) == "ok"
     rule = {"kind": "members", "path": "/workers", "below": 1, "for": 0}
-    assert admin.send("PUT", "/api/alerts", {"rules": {"few": rule}})[0] == 200
+    assert admin.send("POST", "/api/alerts/rules", {"name": "few", "rule": rule})[0] == 200
     wait_for("the problem is sent", count_sent)
 
     for hostile in (f"slack://A/B/{PASSWORD}?template=/etc/passwd", f"json://{PASSWORD}", f"http://a\n{PASSWORD}"):
@@ -254,7 +252,8 @@ def test_receivers_change_without_a_restart_and_their_urls_stay_secret(
     wait_for("the new receiver gets the active problem", lambda: count_sent() >= 2)
     assert change(remove="second") == "ok"
     assert admin.get("/api/alerts")["receivers"] == ["first", "pager"]
-    assert admin.send("DELETE", "/api/alerts", {})[0] == 200
+    version = admin.get("/api/alerts")["versions"]["few"]
+    assert admin.send("DELETE", f"/api/alerts/rules/few?version={version}", {})[0] == 200
     wait_for("the problem is resolved", lambda: receiver.find("few", "resolved"))
     assert (count_sent(), len(receiver.find("few", "resolved")), serve.running()) == (2, 1, processes)
     assert "Authorization" not in receiver.header_names

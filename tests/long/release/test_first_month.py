@@ -92,7 +92,7 @@ class Month:
         fill(admin, {"Username": "ann", "Password": PASSWORD})
         admin.button("Add", exact=True).click()
         expect(admin.tab.get_by_role("link", name="ann", exact=True)).to_be_visible()
-        assert admin.request("PUT", "/api/alerts", {"rules": {"workers": RULE}}).ok
+        assert admin.request("POST", "/api/alerts/rules", {"name": "workers", "rule": RULE}).ok
 
     def send_test(self, admin: Page) -> None:
         count = len(self.receiver.find("test", "firing"))

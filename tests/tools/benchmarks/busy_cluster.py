@@ -107,12 +107,16 @@ def run_rule_rounds() -> Rounds:
     ]
     paths = ["/", "/locks", "/entity-locks", *(f"/application-{number}" for number in range(7))]
     tables = (kind | {"path": path} for kind in kinds for path in paths)
-    rules = {f"rule {number}": table for number, table in enumerate(tables)}
+    rules = {f"rule-{number}": table for number, table in enumerate(tables)}
     with start() as setup:
         while True:
             costs_us = []
             for active in (rules, {}):
-                assert len(setup.api.put("/api/alerts", {"rules": active})["rules"]) == len(active)
+                for name, version in setup.api.get("/api/alerts")["versions"].items():
+                    setup.api.delete(f"/api/alerts/rules/{name}?version={version}")
+                for name, rule in active.items():
+                    setup.api.post("/api/alerts/rules", {"name": name, "rule": rule})
+                assert len(setup.api.get("/api/alerts")["rules"]) == len(active)
                 costs_us.append(setup.measure(LOCKS, CHANGES_PER_SECOND).zooscope_us)
             yield [Metric("CPU with 50 rules", costs_us[0], "µs/change", costs_us[1], "no rules", max_ratio=1.1)]
 

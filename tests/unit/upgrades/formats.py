@@ -12,10 +12,11 @@ import msgspec
 from msgspec import inspect
 
 from zkbridge.bridge import Bridge, BridgeConfig
+from zkbridge.common.alert_rules import Rule
 from zkbridge.features.history import change_tables, frame_store, messages, values
 from zkbridge.features.history.frame_recorder import RECORDED_TOPICS
-from zkbridge.features.notifications.feature import EditedRules
 from zkbridge.features.notifications.outbox import Alert
+from zkbridge.features.notifications.rule_store import StoredRules
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.recording import RecordedMarker
@@ -63,7 +64,7 @@ async def describe(file: FileFormat) -> Description:
             Bridge(BridgeConfig("name", Path("socket"), ConnectionConfig(parse_connect_string("host"))))
         types = {f"record {call.args[0].name}": call.args[0].value_type for call in register.call_args_list}
         types |= {f"topic {key}": TOPIC_VALUES[key.partition("?")[0]] for key in RECORDED_TOPICS}
-        types |= {"record notified-*": Alert, "rules": EditedRules, "marker": RecordedMarker}
+        types |= {"record notified-*": Alert, "rules": StoredRules, "rule settings": Rule, "marker": RecordedMarker}
         constants = {"marker order": frame_store.MARKER_KINDS_BY_SEVERITY, "buckets": frame_store.BUCKET_SIZES_MS}
     elif file is change_tables.CHANGES_FORMAT:
         types = {"row": messages.Row, "acl": list[AclEntry]}

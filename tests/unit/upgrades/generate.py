@@ -74,7 +74,7 @@ def fill_stores(ensemble: RunningEnsemble, user: SignedInUser) -> dict[str, Any]
     wait_for("the dry run is done", lambda: user.get(f"/api/jobs/{dry_run}")["job"]["state"] == "done")
     job = send("POST", "/api/jobs/delete", {**deletion, "dry_run_id": dry_run})["job"]["id"]
     wait_for_changes("/app/old", 2)
-    send("PUT", "/api/alerts", {"rules": {"edited": support.RULE}})
+    send("POST", "/api/alerts/rules", {"name": "edited", "rule": support.RULE})
     token = send("POST", "/api/tokens", {"name": "saved", "scopes": ["audit.read"]})["token"]
 
     ensemble.kill(next(server for server in ensemble.processes if server != ensemble.leader()))

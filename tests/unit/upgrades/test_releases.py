@@ -68,7 +68,8 @@ def test_users_tokens_jobs_and_the_audit_log_are_readable(archive: Path, tmp_pat
     assert result["has_password"]
     assert result["groups"] == ["admins"]
     actions = {entry["action"] for entry in result["audit"]["entries"]}
-    assert actions >= {"subtree.delete", "alerts.change", "token.create", "health.silence"}
+    assert actions >= {"subtree.delete", "token.create", "health.silence"}
+    assert actions & {"alerts.change", "alerts.create"}  # The first is its name in 1.0.0rc4.
     assert result["job"]["job"]["state"] == "done"
 
 

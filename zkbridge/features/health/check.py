@@ -60,6 +60,11 @@ def format_path(path: Path) -> str:
     return "`" + sanitize_name(text).replace("`", "\\x60") + "`"
 
 
+def rename_problem_id(problem_id: str, old_check: str, new_check: str) -> str:
+    check, _, subject = problem_id.partition(":")
+    return f"{new_check}:{subject}" if check == old_check else problem_id
+
+
 def format_measurement(measurement: Measurement) -> str:
     """Format a measurement's value and limit. The limit must not be None."""
     suffix = _UNIT_SUFFIXES[measurement.unit]

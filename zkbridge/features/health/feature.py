@@ -16,7 +16,8 @@ from zkbridge.features.health.applications import ApplicationMonitor
 from zkbridge.features.health.check import CheckResult, Monitor
 from zkbridge.features.health.holds import RecoveryHolds
 from zkbridge.features.health.incidents import IncidentLog
-from zkbridge.features.health.occurrences import ChangeWatcher
+from zkbridge.features.health.load_source import LoadSources
+from zkbridge.features.health.occurrences import ChangeWatcher, FailoverWatcher
 from zkbridge.features.health.oversized_sessions import OversizedSessionMonitor
 from zkbridge.features.health.quorum import QuorumMonitor
 from zkbridge.features.health.report import (
@@ -27,6 +28,7 @@ from zkbridge.features.health.report import (
     rank_problems,
 )
 from zkbridge.features.health.restarts import RestartMonitor
+from zkbridge.features.health.rule_base import RuleInputs
 from zkbridge.features.health.rules import RuleMonitor
 from zkbridge.features.health.scan_commands import ScanCommands, create_scanners
 from zkbridge.features.health.scans import ScanMonitor
@@ -152,16 +154,19 @@ class HealthFeature:
         self.scan_monitor = ScanMonitor(context)
         self._oversized = OversizedSessionMonitor(context, self.tree_monitor, sessions.registry, servers.reports)
         self._changes = ChangeWatcher(context, applications, authors)
-        self.rule_monitor = RuleMonitor(
+        rule_inputs = RuleInputs(
             context,
             applications,
             ensemble,
             sessions,
-            servers.reports,
-            self.tracker,
+            reports=servers.reports,
+            load_sources=LoadSources(ensemble.load, sessions.registry, applications.names),
             changes=self._changes,
+            failovers=FailoverWatcher(context, applications, ensemble.leader_history),
+            tracker=self.tracker,
             is_one_shot=is_one_shot,
         )
+        self.rule_monitor = RuleMonitor(rule_inputs)
         self._application_monitor = ApplicationMonitor(context, applications, sessions.ended, self.tracker)
         self._holds = RecoveryHolds(ensemble.data_loss, self.scan_monitor, self.tracker)
         self._restart_monitor = RestartMonitor(ensemble)
@@ -253,6 +258,11 @@ class HealthFeature:
         self._restart_monitor.persist(records)
         self._silences.persist(records)
 
+    def rename_check(self, old: str, new: str) -> None:
+        """Let the problems, the open incidents and the silences of a rule follow it to its new name."""
+        self.tracker.rename_check(old, new)
+        self._silences.rename_check(old, new)
+
     def silence(self, request: CreateSilence, now_ms: Ms) -> Silence:
         """Create a silence, or raise `CommandError`."""
         checks = BUILT_IN_CHECKS | {result.check.id for result in self.results}
@@ -292,6 +302,7 @@ class HealthFeature:
             for result in monitor.evaluate(now_ms)
         ]
         has_all_checks = all(result.skip_reason != INTERNAL_ERROR_REASON for result in self.results)
+        has_all_checks &= self.rule_monitor.has_all_rules
         resolved = self.tracker.update(self.results, now_ms, has_all_checks=has_all_checks, dismissal=dismissal)
         self._incidents.prune(self.tracker.get_active)
         self._silences.expire(now_ms)

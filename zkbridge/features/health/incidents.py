@@ -100,6 +100,12 @@ class IncidentLog:
             self._report("problem-closed", problem, now_ms, now_ms - incident.since, user)
             self._opened_or_ended.send()
 
+    def rename_problem(self, old_id: str, new_id: str, check: str) -> None:
+        if old_id in self._open:
+            self._open[new_id] = self._open.pop(old_id)
+            incident = self._incidents[self._open[new_id]]
+            self._store(replace(incident, problem=replace(incident.problem, id=new_id, check=check, title=check)))
+
     def prune(self, is_active: Callable[[str], object]) -> None:
         """Delete the incidents whose problem was forgotten, and the ended ones that exceed the limit."""
         obsolete = [self._open.pop(problem_id) for problem_id in list(self._open) if not is_active(problem_id)]

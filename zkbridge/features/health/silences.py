@@ -8,6 +8,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from zkbridge.features.health.check import rename_problem_id
 from zkbridge.protocol.base import CommandError, Ms
 from zkbridge.protocol.problems import (
     DEFAULT_SILENCE_SECONDS,
@@ -75,6 +76,12 @@ class Silences:
     def end(self, silence_id: str) -> None:
         if self._silences.pop(silence_id, None) is None:
             raise CommandError("no-such-silence", "The silence does not exist.", "It may have ended.")
+        self._edited.send()
+
+    def rename_check(self, old: str, new: str) -> None:
+        for key, silence in self._silences.items():
+            if silence.check == old:
+                self._silences[key] = replace(silence, check=new, problem=rename_problem_id(silence.problem, old, new))
         self._edited.send()
 
     def expire(self, now_ms: Ms) -> None:

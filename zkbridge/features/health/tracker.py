@@ -18,7 +18,7 @@ from typing import NamedTuple
 import msgspec
 from msgspec.structs import replace
 
-from zkbridge.features.health.check import Check, CheckResult
+from zkbridge.features.health.check import Check, CheckResult, rename_problem_id
 from zkbridge.features.health.incidents import IncidentLog
 from zkbridge.model.clock_steps import shift, shift_fields
 from zkbridge.protocol.base import Ms
@@ -99,6 +99,13 @@ class ProblemTracker:
                 self._entries.setdefault(problem.id, entry)
 
         records.register(Collection("problems", Problem, list_records, restore, lambda: self.active, shift=_shift))
+
+    def rename_check(self, old: str, new: str) -> None:
+        for old_id in list(self._entries):
+            if (new_id := rename_problem_id(old_id, old, new)) not in self._entries:
+                entry = self._entries[new_id] = self._entries.pop(old_id)
+                entry.problem = replace(entry.problem, id=new_id, check=new, title=new)
+                self._incidents.rename_problem(old_id, new_id, new)
 
     def update(
         self,

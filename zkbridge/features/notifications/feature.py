@@ -3,88 +3,46 @@
 from __future__ import annotations
 
 import asyncio
-import logging
 from collections.abc import Mapping, Sequence
 from typing import Any
 
 import msgspec
 
-from zkbridge.common.alert_rules import InvalidRuleError, Rule, parse_rules
+from zkbridge.common.alert_rules import InvalidRuleError, Rule, parse_rule
 from zkbridge.features.health.feature import HealthFeature
-from zkbridge.features.health.rules import describe_rule
+from zkbridge.features.health.rule_kinds import KINDS
 from zkbridge.features.notifications.election import SenderElection
 from zkbridge.features.notifications.heartbeat import Heartbeat
 from zkbridge.features.notifications.messages import build_test_notification
 from zkbridge.features.notifications.notifier import NotificationConfig, Notifier
 from zkbridge.features.notifications.outbox import Outbox
-from zkbridge.model.hidden import PathFilter
+from zkbridge.features.notifications.rule_store import RuleStore
 from zkbridge.protocol import calls
 from zkbridge.protocol.alerts import (
     AlertRule,
     AlertRules,
     Alerts,
-    ChangeRules,
+    CreateRule,
+    DeleteRule,
     EvaluateRule,
     NotifyReceiver,
     ReceiverTestResult,
+    RuleForm,
     RuleTestResult,
+    SavedRule,
+    UpdateRule,
 )
-from zkbridge.protocol.base import CommandError, ErrorInfo, Ms, Request
+from zkbridge.protocol.base import CommandError, ErrorInfo, Message, Ms, Request
 from zkbridge.protocol.problems import Problem, Severity
 from zkbridge.protocol.topics import Topic
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.services import Services
 from zkbridge.runtime.signals import Signal
-from zkbridge.storage.database import Database, read_state, write_state
+from zkbridge.storage.database import Database
 from zkbridge.storage.directory import STORAGE_HINT, StorageError
 from zkbridge.storage.records import PROBLEM_CODE, RecordStore
 
-STATE_NAME = "rules"
-
-logger = logging.getLogger(__name__)
-
-
 LOAD_RETRY_SECONDS = 0.5
-
-
-class EditedRules(msgspec.Struct, frozen=True):
-    """The rules that a user saved in the dashboard.
-
-    They are configuration, so unlike `zkbridge.storage.records`, they do not expire and are kept when the history is
-    erased or disabled.
-    """
-
-    rules: dict[str, Rule]
-    user: str
-    at: Ms
-
-
-def read_rules(database: Database, hidden: PathFilter) -> EditedRules | None:
-    """Return the saved rules, if any, and erase those about paths that are now hidden. Call it with `Database.call`."""
-    with database.transaction() as connection:
-        content = read_state(connection, STATE_NAME)
-        try:
-            stored: EditedRules | None = msgspec.json.decode(content or b"null", type=EditedRules | None)
-        except (msgspec.DecodeError, UnicodeDecodeError) as error:
-            logger.warning("Cannot read the saved rules: %s. Using the configured rules.", error)
-            database.set_aside(connection, "state", STATE_NAME, content)
-            write_state(connection, STATE_NAME, b"null")
-            return None
-    if stored is None:
-        return None
-    rules = {name: rule for name, rule in stored.rules.items() if not (rule.path and hidden.hides(rule.path))}
-    visible = msgspec.structs.replace(stored, rules=rules)
-    if visible != stored:
-        write_rules(database, visible)
-        with database.transaction() as connection:  # Remove the paths from the write-ahead log too.
-            connection.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchall()
-    return visible
-
-
-def write_rules(database: Database, edited: EditedRules | None) -> None:
-    """Save the rules, or None to use the configured ones. Call it with `Database.call`."""
-    with database.transaction() as connection:
-        write_state(connection, STATE_NAME, msgspec.json.encode(edited))
 
 
 class NotificationsFeature:
@@ -92,6 +50,7 @@ class NotificationsFeature:
 
     _services: Services
     _database: Database
+    _store: RuleStore
 
     def __init__(self, context: Context, health: HealthFeature, config: NotificationConfig) -> None:
         self.notifier = Notifier(config)
@@ -99,8 +58,7 @@ class NotificationsFeature:
         self._config = config
         self._monitor = health.rule_monitor
         self._monitor.rules = config.rules
-        self._edited: EditedRules | None = None
-        self._is_loaded = False
+        self._health = health
         self._election: SenderElection | None = None
         self._changed: Signal[[]] = Signal()
         self._heartbeat = self._create_heartbeat(config.heartbeat_url)
@@ -113,6 +71,9 @@ class NotificationsFeature:
     def attach(self, services: Services, database: Database, records: RecordStore) -> None:
         self._services = services
         self._database = database
+        self._store = RuleStore(self._config.rules, self._context.hidden, database, records)
+        self._store.changed.connect(self._on_rules)
+        self._store.renamed.connect(self._on_renamed)
         self.notifier.persist(records)
         services.tasks.append(self._run_senders)
         if path := self._config.election_path:
@@ -121,11 +82,14 @@ class NotificationsFeature:
                 path, connection.session, connection.mirror, self._context.tree, connection.read_monotonic_clock()
             )
             services.tasks.append(self._election.run)
-        if database.config.directory:
+        if not self._store.is_loaded:
+            self._monitor.has_all_rules = False
             services.on_startup.append(self._load_rules)
             services.tasks.append(self._keep_loading_rules)
         services.dispatcher.register(calls.ALERTS_READ, self._read)
-        services.dispatcher.register(calls.ALERTS_CHANGE, self._change)
+        services.dispatcher.register(calls.ALERTS_CREATE, self._create_rule)
+        services.dispatcher.register(calls.ALERTS_UPDATE, self._update_rule)
+        services.dispatcher.register(calls.ALERTS_DELETE, self._delete_rule)
         services.dispatcher.register(calls.ALERTS_TEST, self._test_rule)
         services.dispatcher.register(calls.ALERTS_NOTIFY, self._test_receiver)
         services.dispatcher.register(calls.ALERTS_RELOAD, self._reload)
@@ -180,15 +144,15 @@ class NotificationsFeature:
                 name: AlertRule(
                     rule.kind,
                     rule.severity,
-                    describe_rule(rule),
+                    self._monitor.describe(rule),
                     [*self._config.route(name, rule.severity, rule)],
                     self._config.has_lost_receivers(rule),
+                    is_configured=name in self._config.rules,
                 )
                 for name, rule in self._monitor.rules.items()
             },
             routes=list(self._config.routes),
             receivers={name: outbox.delivery for name, outbox in self.notifier.outboxes.items()},
-            changed_at=self._edited.at if self._edited is not None else None,
             sender=self._election.role.sender if self._election is not None else "",
             heartbeat=self._heartbeat.delivery if self._heartbeat is not None else None,
         )
@@ -196,52 +160,67 @@ class NotificationsFeature:
     async def _load_rules(self) -> None:
         error_info = None
         try:
-            self._apply(await self._database.call(read_rules, self._database, self._context.hidden))
+            await self._store.load()
         except StorageError as error:
-            error_info = ErrorInfo(PROBLEM_CODE, f"Cannot read the edited rules: {error}.", STORAGE_HINT)
+            error_info = ErrorInfo(PROBLEM_CODE, f"Cannot load the edited rules: {error}.", STORAGE_HINT)
         if not self._database.config:  # Otherwise, the record store reports the same failure.
             self._context.inputs.storage_error.send("rules", error_info)
 
     async def _keep_loading_rules(self) -> None:
         """Retry until the rules are loaded. The previous bridge may still have had the database locked."""
-        while not self._is_loaded:
+        while not self._store.is_loaded:
             await asyncio.sleep(LOAD_RETRY_SECONDS)
             await self._load_rules()
 
-    def _apply(self, edited: EditedRules | None) -> None:
-        self._is_loaded = True
-        self._edited = edited
-        self._monitor.rules = self._config.rules if edited is None else edited.rules
+    def _on_rules(self, rules: Mapping[str, Rule]) -> None:
+        self._monitor.rules = rules
+        self._monitor.has_all_rules = True
         self._changed.send()
 
-    async def _read(self, request: Request) -> AlertRules:
-        rules = {name: msgspec.to_builtins(rule) for name, rule in self._monitor.rules.items()}
-        if self._edited is None:
-            return AlertRules(rules, list(self.notifier.outboxes))
-        return AlertRules(rules, list(self.notifier.outboxes), self._edited.user, self._edited.at)
+    def _on_renamed(self, old: str, new: str) -> None:
+        self._health.rename_check(old, new)
+        for outbox in self.notifier.outboxes.values():
+            outbox.rename_check(old, new)
 
-    async def _change(self, request: ChangeRules) -> AlertRules:
-        edited = None
-        if request.rules is not None:
-            edited = EditedRules(self._parse_rules(request.rules), request.actor, self._services.clock())
-        if self._database.config.directory:
-            try:
-                await self._database.call(write_rules, self._database, edited)
-            except StorageError as error:
-                raise CommandError("invalid-state", f"Cannot save the rules: {error}.", STORAGE_HINT) from None
-        self._apply(edited)
-        return await self._read(Request())
+    async def _read(self, request: Request) -> AlertRules:
+        stored = self._store.stored
+        return AlertRules(
+            rules=msgspec.to_builtins({**self._config.rules, **{name: rule.decode() for name, rule in stored.items()}}),
+            versions={name: rule.version for name, rule in stored.items()},
+            receivers=list(self.notifier.outboxes),
+            kinds={
+                name: RuleForm(kind.label, kind.description, kind.fields, "for" in kind.shared_keys)
+                for name, kind in KINDS.items()
+            },
+        )
+
+    async def _create_rule(self, request: CreateRule) -> SavedRule:
+        self._parse_rule(request.name, request.rule)
+        return SavedRule(await self._store.create(request.name, request.rule))
+
+    async def _update_rule(self, request: UpdateRule) -> SavedRule:
+        new_name = request.new_name or request.name
+        self._parse_rule(new_name, request.rule)
+        return SavedRule(await self._store.update(request.name, request.version, new_name, request.rule))
+
+    async def _delete_rule(self, request: DeleteRule) -> Message:
+        await self._store.delete(request.name, request.version)
+        return Message()
 
     async def _test_rule(self, request: EvaluateRule) -> RuleTestResult:
         name = request.name
-        rule = self._parse_rules({name: request.rule})[name]
+        rule = self._parse_rule(name, request.rule)
+        if saved := self._store.stored.get(name):
+            rule = msgspec.structs.replace(rule, former_names=saved.former_names)
         result = self._monitor.evaluate_rule(name, rule, self._services.clock())
         texts = self._config.route(name, rule.severity, rule) if request.send else {}
         errors = await asyncio.gather(
             *(self._send_test(receiver, name, rule.severity, text, request.actor) for receiver, text in texts.items())
         )
         messages = [problem.message for problem in result.problems]
-        return RuleTestResult(describe_rule(rule), result.is_current, messages, dict(zip(texts, errors, strict=True)))
+        return RuleTestResult(
+            self._monitor.describe(rule), result.is_current, messages, dict(zip(texts, errors, strict=True))
+        )
 
     async def _test_receiver(self, request: NotifyReceiver) -> ReceiverTestResult:
         self._check_receiver(request.receiver, "Unknown receiver")
@@ -254,22 +233,21 @@ class NotificationsFeature:
         failure = await self.notifier.outboxes[receiver].send_test(notification, now_ms)
         return failure.error if failure is not None else ""
 
-    def _parse_rules(self, tables: Mapping[str, Any]) -> dict[str, Rule]:
-        """Parse the rules. Raise `CommandError` if a rule is invalid or cannot be used on this cluster."""
+    def _parse_rule(self, name: str, table: Mapping[str, Any]) -> Rule:
+        """Parse a rule. Raise `CommandError` if it is invalid or cannot be used on this cluster."""
         try:
-            rules = parse_rules(tables)
+            rule = parse_rule(name, table)
         except InvalidRuleError as error:
-            location = ", ".join(filter(None, (f"Rule {error.name!r}" if error.name else "Rules", error.key)))
+            location = ", ".join(filter(None, (f"Rule {error.name!r}", error.key)))
             raise CommandError("bad-request", f"{location}: {error.message}") from None
-        # A receiver that has been removed must not keep the user from saving the other rules.
-        in_use = {receiver for rule in self._monitor.rules.values() for receiver in rule.to}
-        for name, rule in rules.items():
-            for receiver in sorted(set(rule.to) - in_use):
-                self._check_receiver(receiver, f"Rule {name!r}, to: unknown receiver")
-            if rule.path and self._context.hidden.hides(rule.path):
-                message = f"Rule {name!r}, path: is hidden on this cluster, so it cannot be monitored."
-                raise CommandError("bad-request", message)
-        return rules
+        # A receiver that has been removed must not keep the user from changing the other settings.
+        in_use = {receiver for other in self._monitor.rules.values() for receiver in other.to}
+        for receiver in sorted(set(rule.to) - in_use):
+            self._check_receiver(receiver, f"Rule {name!r}, to: unknown receiver")
+        if rule.path and self._context.hidden.hides(rule.path):
+            message = f"Rule {name!r}, path: is hidden on this cluster, so it cannot be monitored."
+            raise CommandError("bad-request", message)
+        return rule
 
     def _check_receiver(self, name: str, complaint: str) -> None:
         if name not in self.notifier.outboxes:

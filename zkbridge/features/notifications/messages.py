@@ -24,6 +24,9 @@ MAX_EVIDENCE_CHARS = 300
 MAX_REMEDY_CHARS = 400
 MAX_APPLICATION_CHARS = 60
 
+# Begins the `Notification.problem` of a group, and no problem ID.
+GROUP_PREFIX = "*"
+
 # Matches the positions at which a zero-width space breaks the syntax of a mention or a link.
 _MENTION_OR_LINK = re.compile(
     r"""
@@ -109,7 +112,7 @@ def build_group_notification(members: Sequence[Notification]) -> Notification:
     return replace(
         members[0],
         id=_hash(*sorted(member.id for member in members)),
-        problem=f"*{members[0].alert}",  # No problem ID begins with an asterisk.
+        problem=GROUP_PREFIX + members[0].alert,
         omitted=len(members) - 1,
     )
 

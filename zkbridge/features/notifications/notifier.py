@@ -47,11 +47,12 @@ class NotificationConfig(msgspec.Struct, frozen=True):
 
     def route(self, check: str, severity: Severity, rule: Rule | None) -> dict[str, str]:
         """Return the names of the receivers of a check's problems, each with the text to add for it."""
+        names = {check, *(rule.former_names if rule is not None else ())}
         routes = [
             route
             for route in self.routes
             if SEVERITIES.index(severity) >= SEVERITIES.index(route.severity)
-            and (not route.checks or check in route.checks)
+            and (not route.checks or names.intersection(route.checks))
         ]
         if rule is not None and rule.to and not self.has_lost_receivers(rule):
             routes = [Route(rule.to)]

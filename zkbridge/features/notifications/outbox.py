@@ -17,7 +17,9 @@ import msgspec
 from msgspec.structs import replace
 
 from zkbridge.common.backoff import Backoff, add_jitter
+from zkbridge.features.health.check import rename_problem_id
 from zkbridge.features.notifications.messages import (
+    GROUP_PREFIX,
     Notification,
     build_group_notification,
     build_resolution,
@@ -106,6 +108,13 @@ class Outbox:
             sender = "this" if alert.sender == "none" else alert.sender
             self.alerts.setdefault(name, replace(alert, sender=sender, members=dict.fromkeys(members)))
         self._wake.set()
+
+    def rename_check(self, old: str, new: str) -> None:
+        """Keep the alerts of a renamed rule open, under the keys that the receiver knows."""
+        for name, alert in self.alerts.items():
+            members = {rename_problem_id(key, old, new): sent for key, sent in alert.members.items()}
+            self.alerts[name] = replace(alert, members=members)
+        self.changed.send()
 
     def update(
         self, problems: Mapping[str, Problem], wanted: Mapping[str, Notification], is_standby: bool, now_ms: Ms
@@ -237,7 +246,8 @@ class Outbox:
     def _join(self, firing: Notification, problem_ids: list[str]) -> None:
         """Add members to an alert. If its resolution is still waiting, the alert stays open instead."""
         alert = self.alerts.get(firing.problem) or Alert(firing, {}, "another" if self._is_standby else "none")
-        members = alert.members | dict.fromkeys(problem_ids)
+        # A problem takes its key back from a rule that had its name. The next evaluation opens that rule's own alert.
+        members = (alert.members if firing.problem.startswith(GROUP_PREFIX) else {}) | dict.fromkeys(problem_ids)
         is_owed = firing.is_occurrence and not self._is_standby
         if is_owed and not alert.is_firing_owed:  # The receiver already has the previous occurrence.
             alert = replace(alert, firing=replace(firing, cluster=alert.firing.cluster))
@@ -266,10 +276,9 @@ class Outbox:
         unsent = {item.problem for item in members if _rank(item.severity) > _rank(alert.members[item.problem])}
         if not unsent:
             return alert.firing if alert.resolution and alert.is_firing_owed else alert.resolution
-        if alert.firing.problem in alert.members:
-            return replace(members[0], cluster=alert.firing.cluster)
         members.sort(key=lambda item: (-_rank(item.severity), item.problem not in unsent))
-        return replace(build_group_notification(members), cluster=alert.firing.cluster)
+        firing = build_group_notification(members) if alert.firing.problem.startswith(GROUP_PREFIX) else members[0]
+        return replace(firing, cluster=alert.firing.cluster, problem=alert.firing.problem)
 
 
 def _rank(severity: Severity | None) -> int:

@@ -256,7 +256,7 @@ export class ApplicationPage extends AppComponent {
           <span>${formatLayout(group)}</span>
         </h1>
         <p class="explanation">${renderStatusMessage(this.view, group)}</p>
-        ${renderAlertButton(this, suggestRule(group))}
+        ${renderAlertButton(this, suggestRule(group), group.name)}
       </header>
       <div class="application-page-columns">
         ${showsDiagram ? html`<section class="application-diagram" aria-label="Diagram"><zs-diagram></zs-diagram></section>` : nothing}

@@ -12,7 +12,7 @@ import { TopicController } from "../../ui/topic_controller";
 import { renderSection } from "./fragments";
 import { renderStatusLabel } from "./problems";
 import { openRuleDialog } from "./rule_actions";
-import { ResetRulesDialog, TEST_TIMEOUT_MS } from "./rule_dialog";
+import { TEST_TIMEOUT_MS } from "./rule_dialog";
 
 const DELIVERY_LABELS = {
   ok: renderStatusLabel("healthy", "Delivering"),
@@ -81,33 +81,29 @@ export class Notifications extends AppComponent {
     </li>`;
   }
 
-  private renderRules({ rules = {}, changed_at: changedAt }: Alerts): TemplateResult {
+  private renderRules({ rules = {} }: Alerts): TemplateResult {
     const items = Object.entries(rules).map(([name, rule]) => this.renderRule(name, rule));
     const emptyNote = html`<p class="health-note">
       None. A rule reports a changed znode, a new leader, or a threshold that you choose.
     </p>`;
-    const editedNote = (at: number) =>
-      html`<p class="health-note">
-        Edited here (${formatPointInTime(at, this.view.now)}), which overrides the configuration.
-        ${this.renderButton("Reset to configured rules", "", () => this.services.dialogs.open(new ResetRulesDialog()))}
-      </p>`;
     return renderSection("Rules", items, {
       count: items.length,
       action: this.renderButton("Add rule…", "", () => openRuleDialog(this.services, null)),
-      footer: html`${items.length ? nothing : emptyNote} ${changedAt === undefined ? nothing : editedNote(changedAt)}`,
+      footer: items.length ? nothing : emptyNote,
     });
   }
 
   private renderRule(name: string, rule: AlertRule): TemplateResult {
     const { severity, description, receivers = [] } = rule;
+    const editButton = this.renderButton("Edit…", name, () => openRuleDialog(this.services, name));
+    const summary = html`${capitalize(severity)} if ${renderMessage(description)}.
+    ${rule.has_lost_receivers ? html`<b>Its receivers have been removed, so the routes apply.</b>` : nothing} Notifies
+    ${escapeInvisible(receivers.join(", ")) || "nobody"}.`;
     return html`<li>
-      <p class="health-item-header">
-        <b>${escapeInvisible(name)}</b> ${this.renderButton("Edit…", name, () => openRuleDialog(this.services, name))}
-      </p>
+      <p class="health-item-header"><b>${escapeInvisible(name)}</b> ${rule.is_configured ? nothing : editButton}</p>
       <p class="health-note">
-        ${capitalize(severity)} if ${renderMessage(description)}.
-        ${rule.has_lost_receivers ? html`<b>Its receivers have been removed, so the routes apply.</b>` : nothing}
-        Notifies ${escapeInvisible(receivers.join(", ")) || "nobody"}.
+        ${description ? summary : "Skipped, because this release does not know its kind or settings."}
+        ${rule.is_configured ? "Set in the configuration file." : nothing}
       </p>
     </li>`;
   }

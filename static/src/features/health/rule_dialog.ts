@@ -1,6 +1,6 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
-import type { AlertRules, RuleTestResult } from "../../api/endpoints";
+import type { AlertRules, RuleField, RuleForm, RuleTestResult } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";
 import type { AlertRule } from "../../live/protocol";
@@ -9,97 +9,22 @@ import { FormController, note } from "../../ui/form";
 import { checkbox, type Choice, radioGroup, selectField, textField } from "../../ui/form_fields";
 import "./rules.css";
 
-type RuleKind = AlertRule["kind"];
-/**
- * `below` and `above` are thresholds, and `path` is the znode or group that a rule is about. A problem is reported once
- * its rule has been breached for `for` seconds, and resolves once the condition has been clear for `clear_for` seconds.
- */
-type RuleSetting = "path" | "below" | "above" | "for" | "clear_for";
-
-/** A rule as written in the configuration. The API validates it, but its schema declares only a plain object. */
-export type RuleConfig = {
-  kind: RuleKind;
+/** A rule as written in the configuration. The API validates it, and describes the other keys of each kind. */
+export interface RuleConfig {
+  kind: string;
   severity?: AlertRule["severity"];
   to?: string[];
   text?: string;
-  recursive?: boolean;
-} & Partial<Record<RuleSetting, string | number>>;
-
-interface RuleField {
-  setting: RuleSetting;
-  label: string;
-  hint?: string;
-  placeholder?: string;
-  isOptional?: boolean;
+  path?: string;
+  [key: string]: string | number | boolean | string[];
 }
 
-const RULE_KINDS: Record<RuleKind, { label: string; description: string; kindFields: RuleField[] }> = {
-  changed: {
-    label: "Changed znode",
-    description: "A persistent znode is created, written or deleted.",
-    kindFields: [{ setting: "path", label: "Path" }],
-  },
-  missing: {
-    label: "Missing znode",
-    description: "A znode does not exist.",
-    kindFields: [{ setting: "path", label: "Path" }],
-  },
-  children: {
-    label: "Too many children",
-    description: "A znode has too many children, as in a queue’s backlog.",
-    kindFields: [
-      { setting: "path", label: "Path" },
-      { setting: "above", label: "Maximum children" },
-    ],
-  },
-  failover: {
-    label: "New leader",
-    description: "An application or the ensemble has a new leader.",
-    kindFields: [
-      { setting: "path", label: "Application path", hint: "Leave it empty for the ensemble.", isOptional: true },
-    ],
-  },
-  lag: {
-    label: "Replication lag",
-    description: "A server is too many transactions behind the leader.",
-    kindFields: [{ setting: "above", label: "Threshold (transactions)" }],
-  },
-  latency: {
-    label: "High latency",
-    description: "A server’s average request latency is too high.",
-    kindFields: [{ setting: "above", label: "Threshold (ms)" }],
-  },
-  members: {
-    label: "Too few members",
-    description: "A group has fewer members than required.",
-    kindFields: [
-      { setting: "path", label: "Group path", hint: "For example, /registry/web." },
-      { setting: "below", label: "Minimum members" },
-    ],
-  },
-  sessions: {
-    label: "Session churn",
-    description: "Too many sessions close or expire per minute.",
-    kindFields: [{ setting: "above", label: "Threshold (sessions per minute)" }],
-  },
-  requests: {
-    label: "Request rate",
-    description: "A server receives too many requests. Replaces the built-in check.",
-    kindFields: [{ setting: "above", label: "Threshold (requests per second)" }],
-  },
-  response_bytes: {
-    label: "Response bytes",
-    description: "A server sends too much data to clients. Replaces the built-in check.",
-    kindFields: [{ setting: "above", label: "Threshold (bytes per second)" }],
-  },
-};
+type Field = RuleField & { placeholder?: string };
 
 /** The timeout is long, because a test waits until the notification has been delivered to each receiver. */
 export const TEST_TIMEOUT_MS = 70_000;
 
 const NEW_RULE: RuleConfig = { kind: "lag" };
-
-const KIND_CHOICES = Object.entries(RULE_KINDS).map(([value, { label }]) => ({ value, label }));
 
 const MAX_SUGGESTED_NAME_LENGTH = 40;
 
@@ -109,29 +34,29 @@ const SEVERITY_CHOICES: Choice<AlertRule["severity"]>[] = [
   { value: "advice", label: "Advice", description: "Does not affect the status." },
 ];
 
-const PERIOD_FIELDS: RuleField[] = [
-  {
-    setting: "for",
-    label: "Pending period (seconds)",
-    hint: "How long the condition must hold before it is a problem.",
-    placeholder: "10",
-  },
-  {
-    setting: "clear_for",
-    label: "Recovery period (seconds)",
-    hint: "How long it must be clear before the problem resolves.",
-    placeholder: "10",
-  },
-];
-
-const QUIET_PERIOD_FIELD: RuleField = {
-  setting: "clear_for",
-  label: "Recovery period (seconds)",
-  hint: "Fires at once, and resolves after this long without a change. Further changes send nothing meanwhile.",
+const PENDING_FIELD: Field = {
+  key: "for",
+  type: "number",
+  label: "Pending period (seconds)",
+  hint: "How long the condition must hold before it is a problem.",
   placeholder: "10",
 };
 
-/** Adds, edits, tests or deletes one rule. The API replaces all rules at once, so each save sends every rule. */
+const RECOVERY_FIELD: Field = {
+  ...PENDING_FIELD,
+  key: "clear_for",
+  label: "Recovery period (seconds)",
+  hint: "How long it must be clear before the problem resolves.",
+};
+
+const QUIET_PERIOD_FIELD: Field = {
+  ...RECOVERY_FIELD,
+  hint: "Fires at once, and resolves after this long without a change. Further changes send nothing meanwhile.",
+};
+
+const CLEAR_FIELD: Field = { key: "clear", type: "number", label: "Clears at", is_optional: true };
+
+/** Adds, edits, tests or deletes one rule. */
 @customElement("zs-rule-dialog")
 export class RuleDialog extends Dialog {
   readonly kind = "rules";
@@ -146,19 +71,20 @@ export class RuleDialog extends Dialog {
   private readonly form = new FormController(this, {
     describe: () => this.heading,
     isValid: () => this.isValid,
-    send: () => this.saveRules(this.buildAllRules()),
+    send: () => this.saveRule(),
     onSuccess: () => this.close(),
   });
 
-  /** `originalName` is the name of the rule to edit, or null to add a rule, starting from `template`. */
+  /** `originalName` names the rule to edit. If it is null, a new one starts from `template`, named after `subject`. */
   constructor(
     private readonly ruleSet: AlertRules,
     private readonly originalName: string | null,
     template?: RuleConfig,
+    private readonly subject?: string,
   ) {
     super();
-    this.name = originalName ?? (template ? suggestName(template) : "");
-    this.draft = originalName === null ? (template ?? NEW_RULE) : (ruleSet.rules[originalName] as RuleConfig);
+    this.name = originalName ?? (template ? suggestName(template, subject) : "");
+    this.draft = this.saved ?? template ?? NEW_RULE;
   }
 
   override get isDirty(): boolean {
@@ -169,13 +95,22 @@ export class RuleDialog extends Dialog {
     return this.originalName === null ? "Add rule" : `Edit rule ${this.originalName}`;
   }
 
-  /** The fields that are specific to this kind of rule, such as a threshold. */
-  private get kindFields(): RuleField[] {
-    return RULE_KINDS[this.draft.kind].kindFields;
+  private get saved(): RuleConfig | undefined {
+    return this.ruleSet.rules[this.originalName ?? ""] as RuleConfig | undefined;
   }
 
-  private get periodFields(): RuleField[] {
-    return ["changed", "failover"].includes(this.draft.kind) ? [QUIET_PERIOD_FIELD] : PERIOD_FIELDS;
+  /** Undefined for a kind of a later release. */
+  private get kindForm(): RuleForm | undefined {
+    return this.ruleSet.kinds[this.draft.kind];
+  }
+
+  /** The fields that are specific to this kind of rule. A saved `clear` is shown, because it limits the threshold. */
+  private get kindFields(): Field[] {
+    return [...(this.kindForm?.fields ?? []), ...(this.saved?.["clear"] === undefined ? [] : [CLEAR_FIELD])];
+  }
+
+  private get periodFields(): Field[] {
+    return this.kindForm?.has_pending_period ? [PENDING_FIELD, RECOVERY_FIELD] : [QUIET_PERIOD_FIELD];
   }
 
   private get isNameTaken(): boolean {
@@ -184,14 +119,14 @@ export class RuleDialog extends Dialog {
   }
 
   private get isValid(): boolean {
-    if (this.isNameTaken) return false;
+    if (this.isNameTaken || !this.kindForm) return false;
     return (
-      this.name.trim() !== "" && this.kindFields.every((field) => field.isOptional || this.getFieldText(field) !== "")
+      this.name.trim() !== "" && this.kindFields.every((field) => field.is_optional || this.getFieldText(field) !== "")
     );
   }
 
-  private getFieldText({ setting }: RuleField): string {
-    return String(this.draft[setting] ?? "");
+  private getFieldText({ key }: Field): string {
+    return String(this.draft[key] ?? "");
   }
 
   private rename(name: string): void {
@@ -199,13 +134,14 @@ export class RuleDialog extends Dialog {
     this.markEdited();
   }
 
-  private edit(changes: Partial<RuleConfig>): void {
+  private edit(changes: Record<string, RuleConfig[string]>): void {
     this.draft = { ...this.draft, ...changes };
     this.markEdited();
   }
 
-  private changeKind(kind: RuleKind): void {
-    if (this.name === suggestName(this.draft)) this.name = suggestName({ ...this.draft, kind });
+  private changeKind(kind: string): void {
+    const isSuggested = this.name === suggestName(this.draft, this.subject);
+    if (isSuggested) this.name = suggestName({ ...this.draft, kind }, this.subject);
     this.edit({ kind });
   }
 
@@ -214,38 +150,32 @@ export class RuleDialog extends Dialog {
     this.testResult = null;
   }
 
-  /** Returns the rule to save, without empty settings and without settings that belong to other kinds of rules. */
-  private buildRule(): RuleConfig {
-    // `to` lists the receivers to notify, and `text` is appended to their notifications.
+  /** Returns the saved rule, if any, with the values of the form. An empty field removes its key. */
+  private buildRule(): Record<string, unknown> {
     const { kind, severity = "warning", to, text } = this.draft;
-    const rule: RuleConfig = { kind, severity };
-    if (to?.length) rule.to = to;
-    if (text) rule.text = text;
-    if (kind === "changed" && this.draft.recursive) rule.recursive = true;
-    for (const field of [...this.kindFields, ...this.periodFields]) {
-      const value = this.getFieldText(field);
-      if (value !== "") rule[field.setting] = isNumeric(field) ? Number(value) : value;
+    const rule: Record<string, unknown> = { ...this.saved, kind, severity, to: to?.length ? to : "", text };
+    for (const { key, type } of [...this.kindFields, ...this.periodFields]) {
+      const value = this.draft[key] ?? "";
+      rule[key] = type === "number" && value !== "" ? Number(value) : value;
     }
-    return rule;
+    return Object.fromEntries(Object.entries(rule).filter(([, value]) => (value ?? "") !== ""));
   }
 
-  /** Returns all rules, including this one. An edited rule keeps its position, even if it is renamed. */
-  private buildAllRules(): AlertRules["rules"] {
-    const entries = Object.entries(this.ruleSet.rules);
-    const index = entries.findIndex(([name]) => name === this.originalName);
-    const entry: [string, RuleConfig] = [this.name.trim(), this.buildRule()];
-    if (index < 0) entries.push(entry);
-    else entries[index] = entry;
-    return Object.fromEntries(entries);
-  }
-
-  private saveRules(rules: AlertRules["rules"]) {
-    return this.services.api.request("PUT", "/api/alerts", { body: { rules } });
+  private saveRule() {
+    const { api } = this.services;
+    const name = this.name.trim();
+    const rule = this.buildRule();
+    if (this.originalName === null) return api.request("POST", "/api/alerts/rules", { body: { name, rule } });
+    const body = { new_name: name, rule, version: this.ruleSet.versions[this.originalName] ?? "" };
+    return api.request("PUT", "/api/alerts/rules/{name}", { params: { name: this.originalName }, body });
   }
 
   private async deleteRule(): Promise<void> {
-    const otherRules = Object.entries(this.ruleSet.rules).filter(([name]) => name !== this.originalName);
-    const { ok, error } = await this.saveRules(Object.fromEntries(otherRules));
+    const name = this.originalName ?? "";
+    const { ok, error } = await this.services.api.request("DELETE", "/api/alerts/rules/{name}", {
+      params: { name },
+      query: { version: this.ruleSet.versions[name] ?? "" },
+    });
     if (ok) this.close();
     else this.form.setError(error);
   }
@@ -265,10 +195,16 @@ export class RuleDialog extends Dialog {
   }
 
   protected override render(): TemplateResult {
-    const { kind, severity = "warning", text = "", recursive = false } = this.draft;
-    const recursiveField = checkbox("Descendants", "Include the znodes under it.", recursive, (value) =>
-      this.edit({ recursive: value }),
-    );
+    const fields = this.kindForm
+      ? this.renderFields(this.kindForm)
+      : note("unknown", "This release does not know the rule’s kind or settings, so it can only delete the rule.");
+    const content = html`<h2 id="dialog-title">${escapeInvisible(this.heading)}</h2>
+      ${fields} ${this.renderActions()} ${this.testResult ? renderTestResult(this.testResult) : nothing}`;
+    return this.form.render(content, { label: "Save rule" });
+  }
+
+  private renderFields(kindForm: RuleForm): TemplateResult {
+    const { severity = "warning", text = "" } = this.draft;
     const nameField = textField({
       label: "Name",
       value: this.name,
@@ -285,38 +221,31 @@ export class RuleDialog extends Dialog {
       hint: "Appended to notifications, for example a runbook link.",
       onInput: (value) => this.edit({ text: value }),
     });
-    const fields = html`<h2 id="dialog-title">${escapeInvisible(this.heading)}</h2>
-      ${nameField} ${this.renderKind()} ${this.kindFields.map((field) => this.renderField(field))}
-      ${kind === "changed" ? recursiveField : nothing}
+    return html`${nameField} ${this.renderKind(kindForm)} ${this.kindFields.map((field) => this.renderField(field))}
       <div class="rules-periods">${this.periodFields.map((field) => this.renderField(field))}</div>
       ${radioGroup("severity", "Severity", severity, SEVERITY_CHOICES, (value) => this.edit({ severity: value }))}
-      ${this.renderReceivers()} ${additionalTextField} ${this.renderActions()}
-      ${this.testResult ? renderTestResult(this.testResult) : nothing}`;
-    return this.form.render(fields, { label: "Save rule" });
+      ${this.renderReceivers()} ${additionalTextField}`;
   }
 
   /** Renders the choice of condition for a new rule. An existing rule only displays its condition, which is fixed. */
-  private renderKind(): TemplateResult {
-    const { label, description } = RULE_KINDS[this.draft.kind];
+  private renderKind({ label, description }: RuleForm): TemplateResult {
     if (this.originalName !== null) return html`<p class="rules-note">${label}: ${description}</p>`;
-    return html`${selectField("Condition", this.draft.kind, KIND_CHOICES, (kind) => this.changeKind(kind as RuleKind))}
+    const choices = Object.entries(this.ruleSet.kinds).map(([value, form]) => ({ value, label: form.label }));
+    return html`${selectField("Condition", this.draft.kind, choices, (kind) => this.changeKind(kind))}
       <p class="field-message">${description}</p>`;
   }
 
-  private renderField(field: RuleField): TemplateResult {
-    const { setting, ...labels } = field;
-    return textField({
-      ...labels,
-      value: this.getFieldText(field),
-      type: isNumeric(field) ? "number" : "text",
-      onInput: (value) => this.edit({ [setting]: value }),
-    });
+  private renderField(field: Field): TemplateResult {
+    const { key, type, label, hint = "", placeholder = "" } = field;
+    const onInput = (value: string | boolean) => this.edit({ [key]: value });
+    if (type === "checkbox") return checkbox(label, hint, Boolean(this.draft[key]), onInput);
+    return textField({ label, hint, placeholder, type, value: this.getFieldText(field), onInput });
   }
 
   /** Renders the choice of receivers to notify, if there is more than one. */
   private renderReceivers(): unknown {
     // The saved rule can name a receiver that has been removed since.
-    const saved = (this.ruleSet.rules[this.originalName ?? ""]?.["to"] ?? []) as string[];
+    const saved = this.saved?.to ?? [];
     const receivers = [...new Set([...this.ruleSet.receivers, ...saved])];
     if (receivers.length < 2 && !saved.length) return nothing;
     const selected = this.draft.to ?? [];
@@ -355,38 +284,13 @@ export class RuleDialog extends Dialog {
   }
 }
 
-@customElement("zs-reset-rules-dialog")
-export class ResetRulesDialog extends Dialog {
-  readonly kind = "rules";
-
-  private readonly form = new FormController(this, {
-    describe: () => "Reset rules",
-    isValid: () => true,
-    send: () => this.services.api.request("DELETE", "/api/alerts"),
-    onSuccess: () => this.close(),
-  });
-
-  protected override render(): TemplateResult {
-    return this.form.render(
-      html`<h2 id="dialog-title">Reset the rules?</h2>
-        <p>The rules that were added or edited here are deleted. Only those in the configuration file remain.</p>`,
-      { label: "Reset rules" },
-    );
-  }
-}
-
 /** Returns a name such as "solrconfig.xml changed", with only the characters that a rule's name may have. */
-function suggestName({ kind, path = "ensemble" }: RuleConfig): string {
-  const name = String(path).split("/").at(-1) ?? "";
-  const allowed = name
+function suggestName({ kind, path = "ensemble" }: RuleConfig, subject = path.split("/").at(-1) ?? ""): string {
+  const allowed = subject
     .slice(0, MAX_SUGGESTED_NAME_LENGTH)
-    .replace(/[^\w.-]+/g, "-")
-    .replace(/^[._-]+/, "");
+    .replace(/[^\w .-]+/g, "-")
+    .replace(/^[ ._-]+/, "");
   return `${allowed} ${kind}`.trim();
-}
-
-function isNumeric({ setting }: RuleField): boolean {
-  return setting !== "path";
 }
 
 /** Shows whether the condition of a tested rule is met, and whether the test notifications were delivered. */

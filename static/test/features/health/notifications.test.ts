@@ -7,7 +7,16 @@ import { openRuleDialog } from "../../../src/features/health/rule_actions";
 import type { Fixture } from "../../support/mount";
 import { mountWithHealth } from "./support";
 
-const RULES = { lag: { kind: "lag", above: 100 }, down: { kind: "members", path: "/web", below: 2 } };
+const RULES = {
+  lag: { kind: "lag", above: 100, clear: 0, text: "Runbook", not_in_form: 1 },
+  down: { kind: "later" },
+};
+const PATH = { key: "path", label: "Path", type: "text" };
+const KINDS = {
+  lag: { fields: [{ key: "above", label: "Threshold", type: "number" }], has_pending_period: true },
+  changed: { fields: [PATH, { key: "recursive", label: "Descendants", type: "checkbox", is_optional: true }] },
+  failover: { fields: [{ ...PATH, is_optional: true }] },
+};
 
 /** The response to "Send test notification". */
 const TEST_NOTIFICATION_RESULT = {
@@ -23,25 +32,26 @@ function mountRules(): Promise<Fixture> {
   server.handlers.push(({ pathname }) =>
     pathname === "/api/alerts/test"
       ? TEST_NOTIFICATION_RESULT
-      : { rules: RULES, receivers: ["ops"], user: "ann", changed_at: 0 },
+      : { rules: RULES, receivers: ["ops"], versions: { lag: "v1", down: "v2" }, kinds: KINDS },
   );
   server.handlers.unshift(({ pathname }) => (pathname === "/api/alerts/notify" ? { error: "timed out" } : undefined));
   return mountWithHealth(html`<zs-notifications></zs-notifications>`, HEALTH_SAMPLES.healthy, { server });
 }
 
-const savedRules = (page: Fixture) => page.server.requests.find(({ method }) => method === "PUT")?.body;
+const getLastRequest = (page: Fixture) => page.server.requests.at(-1);
 
-it("keeps the position of a renamed rule when saving it", async () => {
+it("saves an edit with its version and the keys that the form lacks", async () => {
   const page = await mountRules();
   await page.click("Edit… lag");
   await page.fill("Name", "slow");
   await page.fill("Threshold", "");
   expect(page.button("Save rule").disabled).toBe(true);
   await page.fill("Threshold", "500");
+  await page.fill("Additional text", "");
   await page.click("Save rule");
-  // "warning" is the default severity. The rules are compared as JSON, so that their order is checked too.
-  const rules = { slow: { kind: "lag", severity: "warning", above: 500 }, down: RULES.down };
-  expect(JSON.stringify(savedRules(page))).toBe(JSON.stringify({ rules }));
+  const rule = { kind: "lag", severity: "warning", above: 500, clear: 0, not_in_form: 1 };
+  expect(getLastRequest(page)).toMatchObject({ method: "PUT", pathname: "/api/alerts/rules/lag" });
+  expect(getLastRequest(page)?.body).toEqual({ new_name: "slow", version: "v1", rule });
   expect(page.services.dialogs.current).toBeNull();
 });
 
@@ -62,14 +72,17 @@ it.each([
   await openRuleDialog(page.services, null, template);
   await page.settle();
   await page.click("Save rule");
-  expect(savedRules(page)).toEqual({ rules: { ...RULES, [name]: { ...template, severity: "warning" } } });
+  expect(getLastRequest(page)?.body).toEqual({ name, rule: { ...template, severity: "warning" } });
 });
 
-it("deletes a rule", async () => {
+it("can only delete a rule of an unknown kind", async () => {
   const page = await mountRules();
-  await page.click("Edit… lag");
+  await openRuleDialog(page.services, "down");
+  await page.settle();
+  expect(page.button("Save rule").disabled).toBe(true);
   await page.click("Delete rule");
-  expect(savedRules(page)).toEqual({ rules: { down: RULES.down } });
+  expect(getLastRequest(page)).toMatchObject({ method: "DELETE", pathname: "/api/alerts/rules/down" });
+  expect(getLastRequest(page)?.query.get("version")).toBe("v2");
 });
 
 it("reports a failed test notification", async () => {
@@ -78,14 +91,6 @@ it("reports a failed test notification", async () => {
   await page.click("Send test notification");
   expect(page.text()).toContain("Reports a problem if a server lags. The condition is not met.");
   expect(page.text()).toContain("ops failed: timed out");
-});
-
-it("resets the rules after a confirmation", async () => {
-  const page = await mountRules();
-  await page.click("Reset to configured rules");
-  expect(page.server.requests).toEqual([]);
-  await page.click("Reset rules");
-  expect(page.server.requests.map(({ method }) => method)).toEqual(["DELETE"]);
 });
 
 it("shows why a receiver is failing, and how many notifications it has missed", async () => {

@@ -58,7 +58,7 @@ def test_public_entry_gets_a_private_history_only_by_adoption_and_every_alert_re
         client.create("/workers")
         config.write_text(f"[clusters.old]\n{common}history_retention_days = 365\n")
         with serving(home, "--config", str(config)) as command:
-            assert sign_in(command).send("PUT", "/api/alerts", {"rules": {"few": RULE}})[0] == 200
+            assert sign_in(command).send("POST", "/api/alerts/rules", {"name": "few", "rule": RULE})[0] == 200
             wait_for("the first value is recorded", lambda: has_recorded(home, "first"))
             wait_for("the alert is open", lambda: list_keys("firing"))
         (first_key,) = list_keys("firing")
@@ -78,7 +78,7 @@ def test_public_entry_gets_a_private_history_only_by_adoption_and_every_alert_re
             admin = sign_in(command)
             assert not admin.get("/api/alerts").get("rules")
             assert not has_recorded(home, "first")
-            admin.send("PUT", "/api/alerts", {"rules": {"few": RULE}})
+            admin.send("POST", "/api/alerts/rules", {"name": "few", "rule": RULE})
             wait_for("the problem is also sent under the new key", lambda: len(list_keys("firing")) == 2)
             preview = run_suggested_command(command)
             assert all(fact in preview for fact in ("30 days", "365 days", "/keys", "User bob\n", "invite link"))
@@ -134,7 +134,7 @@ def test_plans_links_and_history_are_bound_to_the_credentials_and_the_address(
             link = admin.post("/api/invite")[1]["url"]
             assert link in manage(home, "links", "--role=viewer", "--cluster=prod")
             viewer = SignedInUser(link)
-            admin.send("PUT", "/api/alerts", {"rules": {"few": RULE}})
+            admin.send("POST", "/api/alerts/rules", {"name": "few", "rule": RULE})
             wait_for("the first value is recorded", lambda: has_recorded(home, "first"))
             deletion, first_copy, second_copy = plan("delete", delete), plan("copy", copy), plan("copy", copy)
         client.set("/value", b"second")

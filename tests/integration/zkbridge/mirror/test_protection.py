@@ -47,7 +47,7 @@ def list_findings(bridge: EmbeddedBridge, check: str) -> list[str]:
 async def test_pause_is_shown_and_costs_no_reload(ensemble: RunningEnsemble, client: KazooClient) -> None:
     async with proxied(get_port(ensemble)) as proxy, running_bridge(f"127.0.0.1:{proxy.port}") as bridge:
         context = bridge.features.context
-        await bridge.call("alerts.change", rules={"app": RULE})
+        await bridge.call("alerts.create", name="app", rule=RULE)
         proxy.replies.clear()
         client.delete("/app/config-0")
         await until(lambda: context.session.state == "stale")
@@ -64,7 +64,7 @@ async def test_wait_before_a_reload_works_like_an_outage(
     monkeypatch.setattr(waits, "MAX_LARGE_RELOADS", 1)
     async with running_bridge(ensemble.hosts, election_path="/senders", has_standby=True) as bridge:
         context, session = bridge.features.context, bridge.services.connection.session
-        await bridge.call("alerts.change", rules={"app": RULE})
+        await bridge.call("alerts.create", name="app", rule=RULE)
         await until(lambda: context.tree.names("/senders"))
         session.drop_connection("the test has dropped it")
         await until(lambda: context.tree.session_generation == 2)

@@ -436,6 +436,8 @@ async def test_openapi_document_lists_all_paths(anonymous: Browser) -> None:
         "/api/identity",
         "/api/users",
         "/api/alerts",
+        "/api/alerts/rules",
+        "/api/alerts/rules/{name}",
         "/api/alerts/test",
         "/api/alerts/notify",
         "/api/health",

@@ -303,7 +303,7 @@ def test_alert_rules_and_receivers_are_parsed() -> None:
 @pytest.mark.parametrize(
     ("lines", "expected_message"),
     [
-        ("", "[clusters.a.alerts.x], kind: must be one of lag, latency, members, sessions,"),
+        ("", "[clusters.a.alerts.x], kind: must be one of changed, missing, children,"),
         ("kind = 'no-quorum'", "are built-in checks, which need no rule."),
         ("kind = 'lag'", "[clusters.a.alerts.x], above: is required for the kind lag."),
         ("kind = 'lag'\nabove = 'many'", "[clusters.a.alerts.x], above: must be a non-negative number."),

@@ -33,8 +33,9 @@ async def test_only_writes_to_persistent_znodes_are_changes(
 
             async def set_rule() -> None:
                 rule = {"kind": "changed", "path": "/app", "recursive": True, "clear_for": DAY_MS / 1000}
-                await bridge.call("alerts.change", rules={})
-                await bridge.call("alerts.change", rules={"app": rule})
+                for name, version in (await bridge.call("alerts.read")).versions.items():
+                    await bridge.call("alerts.delete", name=name, version=version)
+                await bridge.call("alerts.create", name="app", rule=rule)
 
             def list_problems() -> list[Problem]:
                 return list(monitor.evaluate_rule("app", monitor.rules["app"], bridge.services.clock()).problems)

@@ -126,14 +126,16 @@ def test_edited_rule_keeps_its_receiver_across_a_restart(
         "clear_for": 0,
         "to": ["chat"],
     }
-    assert admin.send("PUT", f"{API}/alerts", {"rules": {"quota": rule}})[0] == 400, "the name of a built-in check"
+    assert admin.send("POST", f"{API}/alerts/rules", {"name": "quota", "rule": rule})[0] == 400, (
+        "the name of a built-in check"
+    )
     _, result = admin.post(f"{API}/alerts/test", {"name": "few", "rule": rule, "send": True})
     assert result["has_data"]
     assert len(result["messages"]) == 1
     assert result["deliveries"] == {"chat": ""}
     wait_for("the test resolves itself", lambda: chat.received[-1][1]["type"] == "success")
     chat.received.clear()
-    assert admin.send("PUT", f"{API}/alerts", {"rules": {"few": rule}})[0] == 200
+    assert admin.send("POST", f"{API}/alerts/rules", {"name": "few", "rule": rule})[0] == 200
     wait_for("the problem is sent", lambda: chat.received)
     (problem,) = (problem for problem in admin.get(f"{API}/health")["problems"] if problem["check"] == "few")
     link = chat.received[0][1]["message"].splitlines()[-1]

@@ -112,7 +112,8 @@ TAGS_WITHOUT_ZNODES = {"lab", "classroom", "users", "tokens", "ensemble", "decod
 # These operations change something, and report only on their input or on what a probed dry run reports too.
 UNPROBED_OPERATIONS = {
     *("POST /api/znodes", "PUT /api/znodes", "DELETE /api/znodes", "PUT /api/acl", "POST /api/sessions/{id}/expire"),
-    *("PUT /api/alerts", "DELETE /api/alerts", "POST /api/alerts/notify"),
+    *("POST /api/alerts/rules", "PUT /api/alerts/rules/{name}", "DELETE /api/alerts/rules/{name}"),
+    "POST /api/alerts/notify",
     *(
         "POST /api/silences",
         "DELETE /api/silences/{id}",
@@ -496,7 +497,7 @@ async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
         assert status == 202, response
         deployment.job_ids.append(response["job"]["id"])
     rule = {"kind": "members", "path": HIDDEN_LATER.child, "below": 5, "for": 0}
-    status, response = deployment.user.send("PUT", "/api/alerts", {"rules": {"too few": rule}})
+    status, response = deployment.user.send("POST", "/api/alerts/rules", {"name": "too few", "rule": rule})
     assert status == 200, response
     deployment.wait_until_recorded()
 

@@ -13,7 +13,6 @@ from zkbridge.common.alert_rules import Rule
 from zkbridge.common.check_ids import BUILT_IN_CHECKS
 from zkbridge.model.observations import MetricSummary, ServerMetricsReport, SessionStatus
 from zkbridge.model.znode import Znode
-from zkbridge.protocol.alerts import RuleKind
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.events import Event
 
@@ -155,7 +154,7 @@ def test_failover_rule_of_the_ensemble_needs_no_mirror() -> None:
 
 
 @pytest.mark.parametrize("kind", ["missing", "children", "changed", "failover"])
-def test_rule_about_a_path_is_skipped_while_the_path_is_unknown(kind: RuleKind) -> None:
+def test_rule_about_a_path_is_skipped_while_the_path_is_unknown(kind: str) -> None:
     cluster = create_election(Rule(kind, for_seconds=0, clear_for=0, path="/app/election", above=10))
     cluster.advance(5_000)
     outcomes = []
@@ -219,7 +218,7 @@ def test_ephemeral_znode_that_becomes_readable_is_no_change() -> None:
         ("missing", "/config", ["problem-started", "problem-resolved"]),
     ],
 )
-def test_every_incident_ends_but_only_a_recovery_is_an_event(kind: RuleKind, path: str, expected: list[str]) -> None:
+def test_every_incident_ends_but_only_a_recovery_is_an_event(kind: str, path: str, expected: list[str]) -> None:
     cluster = create_election(Rule(kind, for_seconds=3, path=path))
     events: list[Event] = []
     cluster.context.event_observed.connect(events.append)
