@@ -157,7 +157,8 @@ class Installation(RuleBasedStateMachine):
             if token := self.find_current(use):
                 confirmed = replace(self.uses[token].setup, servers=servers, chroot=setup.chroot)
                 self.uses[token] = replace(self.uses[token], setup=confirmed)
-        self.check_start([(use, ClusterDirectories(self.data_dir, clusters).claim(cluster))], before)
+        configured = [Use("entry", name, setup) for name, setup in self.files[file].items()]
+        self.check_start([(use, ClusterDirectories(self.data_dir, clusters).claim(cluster))], before, configured)
 
     @precondition(lambda self: self.uses)
     @rule(data=st.data(), source=files | keys, starts=st.booleans(), crash_point=crash_points)
@@ -206,7 +207,7 @@ class Installation(RuleBasedStateMachine):
         if kind == "unnamed-run":
             self.check_key(uses[0])
         paths = [ClusterDirectories(self.data_dir, clusters, kind).claim(cluster) for cluster in clusters]
-        self.check_start(list(zip(uses, paths, strict=True)), before)
+        self.check_start(list(zip(uses, paths, strict=True)), before, uses)
 
     def check_key(self, new: Use) -> None:
         own = {
@@ -217,13 +218,15 @@ class Installation(RuleBasedStateMachine):
         }
         assert new.key in own if own else new.key not in {use.key for use in self.uses.values()}
 
-    def check_start(self, started: list[tuple[Use, Path | None]], before: dict[str, tuple[Path, set[bytes]]]) -> None:
+    def check_start(
+        self, started: list[tuple[Use, Path | None]], before: dict[str, tuple[Path, set[bytes]]], configured: list[Use]
+    ) -> None:
         touched = set()
         for new, path in started:
             assert path is not None
             assert path.parent == (self.root / new.setup.history_dir if new.setup.history_dir else Path(self.data_dir))
             current = self.find_current(new)
-            expected = self.take_adoption(new)
+            expected = self.take_adoption(new, configured)
             if expected is None and current and new.setup.may_read(self.uses[current].setup):
                 expected = current
             assert ((path / "token").read_text() if (path / "token").exists() else None) == expected
@@ -239,7 +242,7 @@ class Installation(RuleBasedStateMachine):
             (token for token, use in self.uses.items() if use.cluster == new.cluster and not use.is_set_aside), None
         )
 
-    def take_adoption(self, new: Use) -> str | None:
+    def take_adoption(self, new: Use, configured: list[Use]) -> str | None:
         if new.cluster not in self.adoptions:
             return None
         token, old, previewed = self.adoptions[new.cluster]
@@ -248,6 +251,9 @@ class Installation(RuleBasedStateMachine):
             summarize(previewed, previewed.setup.user or new.setup.user),
         ):
             return None
+        others = [use for use in configured if use.key != new.key]
+        if any(self.find_current(use) == token and use.setup.may_read(old.setup) for use in others):
+            return None  # Its owner has been configured again since the request.
         del self.adoptions[new.cluster]
         return token
 
