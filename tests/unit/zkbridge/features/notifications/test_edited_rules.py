@@ -98,11 +98,11 @@ async def start(directory: Path, hidden: PathFilter = NO_FILTER, /, **configured
         run.database.close().result()
 
 
-def store(directory: Path, **rules: Any) -> None:
+def store(directory: Path, *, was_override: bool = False, **rules: Any) -> None:
     content = {"rules": {name: {"settings": rule, "version": "1"} for name, rule in rules.items()}}
     database = Database(HistoryConfig(str(directory)), NO_FILTER)
     with database.transaction() as connection:
-        write_state(connection, "rules", json.dumps(content).encode())
+        write_state(connection, "rules", json.dumps(content | {"was_override": was_override}).encode())
     database.close().result()
 
 
@@ -201,6 +201,15 @@ async def test_silence_follows_a_rule_that_a_user_or_a_clash_renames(tmp_path: P
     async with start(tmp_path, app=MISSING | {"severity": "critical"}) as run:
         assert await run.deliver() == {("app", "app:/app", "firing")}
         assert [problem.check for problem in run.value("health").problems if problem.silence] == ["app-2"]
+
+
+async def test_rule_that_the_upgrade_reactivates_does_not_page_during_a_silence(tmp_path: Path) -> None:
+    async with start(tmp_path, app=MISSING) as run:
+        run.advance(2_000).features.health.silence(CreateSilence("why", check="app"), run.now)
+    store(tmp_path, was_override=True, app=MISSING | {"severity": "critical"})
+    async with start(tmp_path, app=MISSING) as run:
+        await run.deliver()
+        assert {problem.check for problem in run.value("health").problems if problem.silence} == {"app", "app-2"}
 
 
 async def test_locked_database_loses_neither_rules_nor_their_alerts(tmp_path: Path) -> None:
