@@ -44,7 +44,7 @@ def _configure_logging(configuration: Configuration) -> None:
     logging.config.dictConfig(logs.build_config(configuration.general))
 
 
-def check_layout(environ: Mapping[str, str], *, for_serve: bool = False) -> None:
+def check_layout(environ: Mapping[str, str], *, for_serve: bool = False, may_use_demo: bool = False) -> None:
     """Check where the state is. Call this before loading the settings.
 
     Raises:
@@ -59,7 +59,7 @@ def check_layout(environ: Mapping[str, str], *, for_serve: bool = False) -> None
             state_layout.reject_home_as_state_dir(selected)
             return
         state_layout.reject_misplaced_state(home)
-        if for_serve or not find_web_dirs(home)[1]:  # The other commands act on a running demo.
+        if not (may_use_demo and find_web_dirs(home)[1]):
             old_state.reject_home(home, own, pinned)
     except (HomeDirectoryError, old_state.OldStateError) as error:
         raise ConfigError(str(error)) from None
@@ -76,7 +76,7 @@ def find_instance(environ: Mapping[str, str]) -> Mapping[str, str]:
     Raises:
         ConfigError: There are several instances, or `check_layout` fails.
     """
-    check_layout(environ)
+    check_layout(environ, may_use_demo=True)
     if get_selected_state_dir(environ):
         return environ
     home = get_home(environ)

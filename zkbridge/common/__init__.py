@@ -14,7 +14,7 @@ LAB_MARKER_FILE = "has-lab"
 
 
 def format_too_old(subject: str) -> str:
-    return f"{subject} is from before 1.0.0rc4. First follow docs/operations/upgrades.md at commit 8799b745"
+    return f"{subject} is from before 1.0.0rc4. First follow 'zooscope docs upgrades' at commit 8799b745"
 
 
 def is_old_schema(applied: Collection[tuple[str, str]]) -> bool:

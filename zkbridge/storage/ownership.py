@@ -195,14 +195,14 @@ class ClusterDirectories:
             current = self._find_current(target)
             adopted = self._find_adopted(new)
             for directory in filter(None, (current, adopted)):
-                _reject_old(directory.path)
+                old_state.reject_directory(directory.path)
             if adopted:
                 self._adopt(adopted, current, target, new)
             elif current is not None:
                 self._continue(current, target, new)
             else:  # In the old layouts, a run's directory had no suffix, or a name ended with a checksum.
                 for path in (target.with_name(cluster.name), *target.parent.glob(f"{cluster.name}-{'[0-9a-f]' * 8}")):
-                    _reject_old(path)
+                    old_state.reject_directory(path)
             try:
                 _write(target / OWNER_FILE, new)
                 self._remember_location(target.name, cluster.history_dir)
@@ -241,7 +241,7 @@ class ClusterDirectories:
             raise StorageError(f"Zooscope has no state at {source} that it can move. {advice}")
         if user := self._find_user(Directory(source, old)):
             raise StorageError(f"{source} is the state of {user.name}, which is still configured to use it.")
-        _reject_old(source)
+        old_state.reject_directory(source)
         return Adoption(old, Owner.from_cluster(cluster, self._kind))
 
     def request_adoption(self, source: Path, adoption: Adoption) -> None:
@@ -382,14 +382,10 @@ def _read_owner(path: Path) -> Owner | None:
     if not os.path.exists(path / DATABASE_FILE):
         return None
     key, _, suffix = path.name.partition("~")
-    return Owner("named-run" if suffix.startswith("run") else "entry", key)
-
-
-def _reject_old(path: Path) -> None:
-    old_state.reject_directory(path)
-    # This file has the owner in an old format. Ignoring it could give the history to another ensemble.
-    if os.path.exists(path / "connect-string") and not os.path.exists(path / OWNER_FILE):
-        raise old_state.OldStateError(path)
+    # An old directory that 1.0.0rc4 has migrated, but never used, still names its ensemble in this file.
+    file = path / "connect-string"
+    zookeeper = file.read_text(errors="replace").strip() if os.path.exists(file) else ""
+    return Owner("named-run" if suffix.startswith("run") else "entry", key, zookeeper)
 
 
 def _retire(path: Path, suffix: str) -> Path:

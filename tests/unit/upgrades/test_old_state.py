@@ -53,11 +53,12 @@ def test_cluster_directory_is_refused(tmp_path: Path, name: str, kind: OwnerKind
         migrate_directory(directory, is_dry_run=False)
 
 
-def test_directory_with_an_old_record_of_its_owner_is_refused(tmp_path: Path) -> None:
+@pytest.mark.parametrize("host", ["zk1", "another"])
+def test_directory_that_rc4_migrated_but_never_used_opens_for_its_own_ensemble(tmp_path: Path, host: str) -> None:
     support.unpack(support.RELEASES[0], tmp_path)
-    (tmp_path / "history/saved/connect-string").write_text("another:2181\n")
-    with refused_untouched(tmp_path):
-        claim(tmp_path)
+    (tmp_path / "history/saved/connect-string").write_text(f"{host}:2181\n")
+    claim(tmp_path)
+    assert (tmp_path / "history/saved~1").exists() == (host == "another")
 
 
 def test_single_file_is_refused(tmp_path: Path) -> None:
