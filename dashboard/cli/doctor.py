@@ -20,7 +20,7 @@ from dashboard.cli import clusters, flags, variables
 from dashboard.cli.reporting import EXIT_ERROR, EXIT_PROBLEMS, Progress, get_report_width, write_report
 from dashboard.configuration import get_file, read_config_file
 from dashboard.paths import get_home, get_selected_state_dir
-from zkbridge.common.clusters import Cluster, ConfigError
+from zkbridge.common.clusters import Cluster, ConfigError, get_variable_name
 from zkbridge.doctor.addresses import add_silent_addresses
 from zkbridge.doctor.examination import Doctor
 from zkbridge.doctor.report import SCAN_FLAGS, format_text
@@ -32,6 +32,9 @@ from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.problems import Health, ScanName
 from zkbridge.runtime.connection import ConnectionConfig
+
+# The settings that change the results for a cluster.
+_RESULT_SETTINGS = ("hidden", "redacted", "jute_maxbuffer")
 
 
 @flags.command(
@@ -66,8 +69,8 @@ def doctor(name: str, report_format: str, fail_on: str, **is_requested: bool) ->
     # Suppress the bridge's warnings about connection problems, which would duplicate the report.
     logging.basicConfig(level=logging.ERROR)
     environ = flags.get_environment()
-    is_bare = not (clusters.names_cluster(environ) or flags.is_given("jute_maxbuffer"))
-    if is_bare and (served := _list_served_clusters()):
+    has_settings = any(environ.get(get_variable_name(setting), "").strip() for setting in _RESULT_SETTINGS)
+    if not (clusters.names_cluster(environ) or has_settings) and (served := _list_served_clusters()):
         variables.check_names(served)
         cluster, file = clusters.select_cluster(served, name or environ.get("ZOOSCOPE_CLUSTER", "").strip()), ""
         sockets: Iterable[str] = [cluster.socket]
@@ -129,8 +132,7 @@ def _is_same_cluster(requested: Cluster, served: Cluster) -> bool:
         return False
     ours, theirs = (parse_connect_string(cluster.zookeeper) for cluster in (requested, served))
     return (set(ours.servers), ours.chroot) == (set(theirs.servers), theirs.chroot) and all(
-        not getattr(requested, name) or getattr(requested, name) == getattr(served, name)
-        for name in ("hidden", "redacted", "jute_maxbuffer")
+        not getattr(requested, name) or getattr(requested, name) == getattr(served, name) for name in _RESULT_SETTINGS
     )
 
 
