@@ -124,7 +124,10 @@ def diff_values(api: Api, path: str, old: bytes, new: bytes, decoder: str = "aut
     sides = [
         api.send("POST", "/decode", {"path": path, "data": encode_data(data), "as": decoder}) for data in (old, new)
     ]
-    old_text, new_text = map(format_decoded, sides)
+    if decoder == "text":  # The decoder would cut off the end of a large value.
+        old_text, new_text = (data.decode(errors="backslashreplace") for data in (old, new))
+    else:
+        old_text, new_text = map(format_decoded, sides)
     diff = format_diff(old_text, new_text)
     if _normalize_appearance(old_text) == _normalize_appearance(new_text):
         finding = "The values look the same, but their bytes differ"
