@@ -6,10 +6,7 @@ from collections.abc import Callable
 
 import msgspec
 
-from zkbridge.features.history.messages import (
-    Row,
-    SessionEvent,
-)
+from zkbridge.features.history.messages import Row, SessionEvent
 from zkbridge.model.observations import OWN_SESSION_NAME, format_hex
 from zkbridge.model.transactions import Transaction
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Collection
+from typing import TypeVar
 
 import msgspec
 
@@ -29,16 +30,14 @@ from zkbridge.features.history.messages import (
     TreeAndChanges,
     WriteStats,
 )
-from zkbridge.features.history.process_client import (
-    NOT_RECORDED_CODE,
-    ProcessClient,
-    ProcessExitedError,
-)
+from zkbridge.features.history.process_client import NOT_RECORDED_CODE, ProcessClient, ProcessExitedError
 from zkbridge.model.znode import RecordedState
 from zkbridge.protocol.base import CommandError, ErrorInfo, Path
 
 QUERY_TIMEOUT_SECONDS = 8.0
 SLOW_QUERY_TIMEOUT_SECONDS = 60.0
+
+T = TypeVar("T")
 
 
 class ChangeQueries:
@@ -64,8 +63,7 @@ class ChangeQueries:
     async def read(self, request: ReadChanges) -> ChangePage:
         """Read a page of changes, including those that are still buffered."""
         request = self._limit_to_settled(request)
-        response = await self._query(request, QUERY_TIMEOUT_SECONDS)
-        assert isinstance(response, ChangePage)
+        response = await self._query(request, ChangePage)
         # Look up the authors again, because an author may have become known after the row was stored.
         rows = [self._authors.with_author(row) for row in response.rows]
         # A client's address is stored only when its session closes, so look up the addresses of open sessions.
@@ -78,103 +76,76 @@ class ChangeQueries:
 
     async def read_subtree(self, request: ReadSubtree) -> PastSubtree:
         """Read a page of a subtree as it was before a change."""
-        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
-        assert isinstance(response, PastSubtree)
-        return response
+        return await self._query(request, PastSubtree, SLOW_QUERY_TIMEOUT_SECONDS)
 
     async def read_moment(self, request: messages.ReadMoment) -> messages.PastMoment:
-        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
-        assert isinstance(response, messages.PastMoment)
-        return response
+        return await self._query(request, messages.PastMoment, SLOW_QUERY_TIMEOUT_SECONDS)
 
     async def read_undoable(self, request: messages.ReadUndoable) -> messages.UndoableChanges:
-        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
-        assert isinstance(response, messages.UndoableChanges)
-        return response
+        return await self._query(request, messages.UndoableChanges, SLOW_QUERY_TIMEOUT_SECONDS)
 
     async def read_deleted_values(self, request: messages.ReadDeletedValues) -> messages.DeletedValues:
-        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
-        assert isinstance(response, messages.DeletedValues)
-        return response
+        return await self._query(request, messages.DeletedValues, SLOW_QUERY_TIMEOUT_SECONDS)
 
     async def read_latest(self, paths: Collection[Path], value_paths: Collection[Path]) -> dict[Path, RecordedState]:
         """Read the last recorded state of znodes. Only those in ``value_paths`` include their value."""
         response = await self._query(
-            messages.ReadLatestStates(list(paths), frozenset(value_paths)), QUERY_TIMEOUT_SECONDS
+            messages.ReadLatestStates(list(paths), frozenset(value_paths)), messages.LatestStates
         )
-        assert isinstance(response, messages.LatestStates)
         return response.states
 
     async def read_directory(self, request: ReadDirectory) -> PastDirectory:
         """Read a znode and a page of its children at a point in time."""
-        response = await self._query(request, QUERY_TIMEOUT_SECONDS)
-        assert isinstance(response, PastDirectory)
-        return response
+        return await self._query(request, PastDirectory)
 
     async def read_log(self, request: ReadLog) -> PastLog:
         """Read the latest changes as of a point in time."""
-        response = await self._query(request, QUERY_TIMEOUT_SECONDS)
-        assert isinstance(response, PastLog)
+        response = await self._query(request, PastLog)
         log = [msgspec.structs.replace(entry, row=self._authors.with_author(entry.row)) for entry in response.log]
         return msgspec.structs.replace(response, log=log)
 
     async def read_differences(self, request: ReadDifferences) -> Differences:
         """Read a page of the diff between two points in time."""
-        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
-        assert isinstance(response, Differences)
-        return response
+        return await self._query(request, Differences, SLOW_QUERY_TIMEOUT_SECONDS)
 
     async def read_write_stats(self, request: ReadWriteStats) -> WriteStats:
         """Aggregate the writes in a time range by subtree."""
-        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
-        assert isinstance(response, WriteStats)
-        return response
+        return await self._query(request, WriteStats, SLOW_QUERY_TIMEOUT_SECONDS)
 
     async def read_sessions(self, request: ReadSessions) -> SessionList:
         """Aggregate the writes in a time range by session."""
-        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
-        assert isinstance(response, SessionList)
-        return response
+        return await self._query(request, SessionList, SLOW_QUERY_TIMEOUT_SECONDS)
 
     async def read_reach(self, request: messages.ReadReach) -> messages.Reach:
         """Return how far back the history reaches."""
-        response = await self._query(request, QUERY_TIMEOUT_SECONDS)
-        assert isinstance(response, messages.Reach)
-        return response
+        return await self._query(request, messages.Reach)
 
     async def read_access(self, request: messages.ReadAccess) -> messages.AccessList:
         """Return what may be shown of some rows."""
-        response = await self._query(request, QUERY_TIMEOUT_SECONDS)
-        assert isinstance(response, messages.AccessList)
-        return response
+        return await self._query(request, messages.AccessList)
 
     async def read_tree_and_changes(self, request: ReadTreeAndChanges) -> TreeAndChanges:
         """Read the whole tree at a point in time, and the changes after it."""
-        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
-        assert isinstance(response, TreeAndChanges)
+        response = await self._query(request, TreeAndChanges, SLOW_QUERY_TIMEOUT_SECONDS)
         tree = [self._authors.with_author(row) for row in response.tree]
         rows = [self._authors.with_author(row) for row in response.rows]
         return msgspec.structs.replace(response, tree=tree, rows=rows)
 
     async def read_missing_acls(self, request: messages.ReadMissingAcls) -> messages.MissingAcls:
-        response = await self._query(request, SLOW_QUERY_TIMEOUT_SECONDS)
-        assert isinstance(response, messages.MissingAcls)
-        return response
+        return await self._query(request, messages.MissingAcls, SLOW_QUERY_TIMEOUT_SECONDS)
 
     async def read_missing_acls_of(self, request: messages.ReadMissingAclsOf) -> list[messages.RowAcl]:
-        response = await self._query(request, QUERY_TIMEOUT_SECONDS)
-        assert isinstance(response, messages.MissingAclsOf)
-        return response.rows
+        return (await self._query(request, messages.MissingAclsOf)).rows
 
     async def read_last_writes(self, paths: list[Path]) -> list[Row]:
-        response = await self._query(messages.ReadLastWrites(paths), QUERY_TIMEOUT_SECONDS)
-        assert isinstance(response, ChangePage)
-        return response.rows
+        return (await self._query(messages.ReadLastWrites(paths), ChangePage)).rows
 
     async def fill_acls(self, rows: list[messages.RowAcl]) -> None:
-        await self._query(messages.FillAcls(rows), SLOW_QUERY_TIMEOUT_SECONDS)
+        await self._query(messages.FillAcls(rows), object, SLOW_QUERY_TIMEOUT_SECONDS)
 
-    async def _query(self, request: messages.Request, timeout_seconds: float) -> messages.Response:
+    async def _query(
+        self, request: messages.Request, response_type: type[T], timeout_seconds: float = QUERY_TIMEOUT_SECONDS
+    ) -> T:
         self._prepare()
         try:
             async with asyncio.timeout(timeout_seconds):
@@ -187,4 +158,5 @@ class ChangeQueries:
         if isinstance(response, QueryFailed):
             message = f"The history query failed: {response.reason}."
             raise CommandError("failed", message, "Try a smaller subtree or a shorter time range.")
+        assert isinstance(response, response_type)
         return response

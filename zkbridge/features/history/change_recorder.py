@@ -34,9 +34,7 @@ from zkbridge.features.history.process_client import (
     ProcessClient,
     ProcessExitedError,
 )
-from zkbridge.features.history.row_buffer import (
-    RowBuffer,
-)
+from zkbridge.features.history.row_buffer import RowBuffer
 from zkbridge.features.history.rows import (
     build_change_row,
     build_metadata,
@@ -45,10 +43,7 @@ from zkbridge.features.history.rows import (
     lacks_acl,
 )
 from zkbridge.features.history.snapshot import send_snapshot
-from zkbridge.features.history.value_recorder import (
-    RecordedMirror,
-    ValueRecorder,
-)
+from zkbridge.features.history.value_recorder import RecordedMirror, ValueRecorder
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import parse_hex

@@ -20,11 +20,7 @@ from typing import Any
 import duckdb
 
 from zkbridge.features.history import lifetimes
-from zkbridge.features.history.messages import (
-    MIN_RECONCILED_NUMBER,
-    Row,
-    SessionEvent,
-)
+from zkbridge.features.history.messages import MIN_RECONCILED_NUMBER, Row, SessionEvent
 from zkbridge.features.history.purge import open_purged
 from zkbridge.features.history.values import HAS_DIGEST, VALUES_FILE, ValueStore
 from zkbridge.model.znode import name_of, parent_of

@@ -14,10 +14,7 @@ from collections.abc import Callable
 
 from zkbridge import ipc
 from zkbridge.features.history import messages
-from zkbridge.features.history.messages import (
-    Failed,
-    QueryFailed,
-)
+from zkbridge.features.history.messages import Failed, QueryFailed
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.storage.directory import STORAGE_HINT
 from zkbridge.zookeeper.timers import aligned_delay

@@ -6,11 +6,7 @@ import secrets
 
 import msgspec
 
-from zkbridge.features.history.messages import (
-    MIN_RECONCILED_NUMBER,
-    Row,
-    SessionEvent,
-)
+from zkbridge.features.history.messages import MIN_RECONCILED_NUMBER, Row, SessionEvent
 from zkbridge.features.history.values import MAX_INLINE_BYTES
 
 # If more than this many bytes are waiting to be stored, new rows are dropped and a gap is recorded.

@@ -4,15 +4,9 @@ from __future__ import annotations
 
 import msgspec
 
-from zkbridge.features.history.messages import (
-    SnapshotChunk,
-)
-from zkbridge.features.history.process_client import (
-    ProcessClient,
-)
-from zkbridge.features.history.rows import (
-    is_recordable,
-)
+from zkbridge.features.history.messages import SnapshotChunk
+from zkbridge.features.history.process_client import ProcessClient
+from zkbridge.features.history.rows import is_recordable
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import PackedZnode, join, pack, unpack

@@ -8,18 +8,9 @@ from typing import Protocol
 
 from zkbridge.features.history import messages
 from zkbridge.features.history.backfill import RevealedValues, ValueSource, fetch_values
-from zkbridge.features.history.messages import (
-    ChangePage,
-    FillValues,
-    ReadRowsToBackfill,
-    Row,
-)
-from zkbridge.features.history.process_client import (
-    ProcessClient,
-)
-from zkbridge.features.history.rows import (
-    is_recordable,
-)
+from zkbridge.features.history.messages import ChangePage, FillValues, ReadRowsToBackfill, Row
+from zkbridge.features.history.process_client import ProcessClient
+from zkbridge.features.history.rows import is_recordable
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol.base import Ms, Path
