@@ -1,5 +1,5 @@
 // Validates and formats YAML. The parser is large, so this module is loaded on demand.
-import { type Document, LineCounter, parseAllDocuments } from "yaml";
+import { type Document, isScalar, LineCounter, parseAllDocuments, visit, YAMLParseError } from "yaml";
 import type { FormatResult, SyntaxIssue } from "./syntax";
 
 /** Longer text is not validated or formatted, because parsing it would block the page while the user types. */
@@ -23,7 +23,11 @@ export function formatYaml(text: string): FormatResult {
   const [firstError] = documents.flatMap(({ errors }) => errors);
   if (firstError) return { error: stripLocation(firstError.message) };
   try {
-    const formatted = documents.map((document) => document.toString({ lineWidth: 0 })).join("");
+    if (documents.some((document) => hasAmbiguousBlock(document, text)))
+      return { error: "Parsers disagree about the whitespace of one of its block scalars." };
+    let formatted = documents.map((document) => document.toString({ lineWidth: 0 })).join("");
+    // For libyaml, a final newline would become part of a block scalar.
+    if (text.slice(text.lastIndexOf("\n") + 1).trim()) formatted = formatted.replace(/\n$/, "");
     const isEquivalent = serializeValues(parseDocuments(formatted, "failsafe")) === serializeValues(documents);
     return isEquivalent ? { text: formatted } : { error: "Formatting would change its meaning." };
   } catch {
@@ -31,15 +35,44 @@ export function formatYaml(text: string): FormatResult {
   }
 }
 
+/** Whether a block scalar is the whole document, or has a line of only spaces. libyaml would read the result differently. */
+function hasAmbiguousBlock(document: Document, text: string): boolean {
+  let isAmbiguous = false;
+  visit(document, {
+    Scalar(_, node) {
+      if (!node.type?.startsWith("BLOCK")) return;
+      const [start, end] = node.range!;
+      const nextLineEnd = text.indexOf("\n", end) + 1 || text.length;
+      isAmbiguous ||= node === document.contents || /^[ \t]+$/m.test(text.slice(start, nextLineEnd));
+    },
+  });
+  return isAmbiguous;
+}
+
 function parseDocuments(text: string, schema: "core" | "failsafe"): Document[] {
-  return parseAllDocuments(text, {
+  const documents = parseAllDocuments(text, {
     lineCounter: new LineCounter(),
     schema,
     resolveKnownTags: schema === "core",
     intAsBigInt: true,
     keepSourceTokens: false,
     prettyErrors: true,
-    uniqueKeys: true,
+    uniqueKeys: false, // This check takes quadratic time: over a minute for 15,000 keys.
+  });
+  for (const document of documents) if (!document.errors.length) reportDuplicateKeys(document);
+  return documents;
+}
+
+function reportDuplicateKeys(document: Document): void {
+  visit(document, {
+    Map(_, { items }) {
+      const seen = new Set();
+      for (const { value, range } of items.map(({ key }) => key).filter((key) => isScalar(key))) {
+        if (seen.has(value))
+          document.errors.push(new YAMLParseError([range![0], range![1]], "DUPLICATE_KEY", "Map keys must be unique"));
+        seen.add(value);
+      }
+    },
   });
 }
 

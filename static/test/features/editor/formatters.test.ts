@@ -51,6 +51,10 @@ test.each([
   ["a:   [0644,012389,12e4567]\n", "a: [ 0644, 012389, 12e4567 ]\n"],
   ["# only\n# comments\n", "# only\n# comments\n"],
   ['a:   "\\u00e9"\n', undefined],
+  ["a:   |\n    x", "a: |\n  x"],
+  ["|\n  1:30\n", undefined],
+  ["k: |2\n   x\n   \n", undefined],
+  ["a: {b: 1, b: 2}\n", undefined],
 ])("YAML %j changes only in whitespace, or is refused", async (text, expected) => {
   expect(await format(text, "yaml")).toBe(expected);
 });
