@@ -10,6 +10,7 @@ import sys
 import tempfile
 from collections.abc import Callable
 from pathlib import Path
+from stat import S_ISREG
 from typing import Any, BinaryIO
 
 import click
@@ -360,7 +361,7 @@ def _read_input(value: str | None, file: BinaryIO | None, *, allow_empty: bool) 
     if file is None:
         return os.fsencode(value or "")
     data = file.read()
-    if not (data or allow_empty) and (file is sys.stdin.buffer or not file.seekable()):
+    if not (data or allow_empty) and (file is sys.stdin.buffer or not S_ISREG(os.fstat(file.fileno()).st_mode)):
         raise click.ClickException(
             "The input is empty, perhaps because the command that produces it has failed. Nothing was changed. "
             "To write empty data, add --allow-empty."
