@@ -149,7 +149,11 @@ class RuleStore:
     def _reconcile(self, found: StoredRules) -> dict[str, StoredRule]:
         """Drop the rules about hidden paths and the copies of configured rules. Rename those whose name is taken."""
         reserved = self._configured.keys() | BUILT_IN_CHECKS
-        copies = {name for name, rule in found.rules.items() if rule.decode() == self._configured.get(name)}
+        copies = {
+            name
+            for name, rule in found.rules.items()
+            if rule.decode() == self._configured.get(name) and not rule.former_names
+        }
         kept: dict[str, StoredRule] = {}
         for name, rule in found.rules.items():
             path = rule.settings.get("path")

@@ -212,6 +212,14 @@ async def test_rule_that_the_upgrade_reactivates_does_not_page_during_a_silence(
         assert {problem.check for problem in run.value("health").problems if problem.silence} == {"app", "app-2"}
 
 
+async def test_copy_in_the_file_does_not_replace_a_rule_that_has_other_routes(tmp_path: Path) -> None:
+    store(tmp_path, app=MISSING)
+    async with start(tmp_path, app=LAG):
+        pass
+    async with start(tmp_path, app=LAG, **{"app-2": MISSING}) as run:
+        assert {alert for alert, _, _ in await run.deliver()} == {"app-2-2"}
+
+
 async def test_locked_database_loses_neither_rules_nor_their_alerts(tmp_path: Path) -> None:
     async with start(tmp_path) as previous:
         await previous.create("app", MISSING)
