@@ -435,9 +435,10 @@ class ReconfigCommands:
             CommandError: The change is invalid, or the configuration cannot be read.
         """
         change, preview = await self._plan_and_preview(request)
-        is_disabled = await self._is_disabled(change.before)
-        refusal = _disabled_error("Nothing can be changed.") if is_disabled else await self._check_acl()
-        return preview if refusal is None else msgspec.structs.replace(preview, refusal=refusal.info)
+        if await self._is_disabled(change.before):
+            return msgspec.structs.replace(preview, refusal=_disabled_error("Nothing can be changed.").info)
+        warnings = [await self._check_acl()]
+        return msgspec.structs.replace(preview, notes=[*filter(None, warnings), *preview.notes])
 
     async def reconfig(self, request: Reconfigure) -> Reconfigured:
         """Apply a membership change. The request to ZooKeeper is never retried.
@@ -525,20 +526,21 @@ class ReconfigCommands:
             return False
         return self._disabled_by_session.get(session, False)
 
-    async def _check_acl(self) -> CommandError | None:
-        """Return an error if the ACL of /zookeeper/config forbids the bridge to write. If in doubt, return None."""
+    async def _check_acl(self) -> str:
+        """Return a warning if the ACL of /zookeeper/config lets nobody write, or ''. Servers may not enforce it."""
         try:
             acl, whoami = await self._client.read(
                 GetAclRequest(CONFIG_PATH), WhoAmI(), timeout_seconds=FOLLOW_UP_TIMEOUT_SECONDS
             )
         except CommandError:
-            return None
+            return ""
         identities = whoami.value if isinstance(whoami, Reply) else None
-        if not isinstance(acl, Reply) or any("w" in ace.perms for ace in acl.value[0]):
-            return None
-        if may_be_super(identities):
-            return None
-        return _acl_denied_error(identities)
+        if not isinstance(acl, Reply) or any("w" in ace.perms for ace in acl.value[0]) or may_be_super(identities):
+            return ""
+        return (
+            f"The ACL of {CONFIG_PATH} does not let Zooscope write it, so the servers will reject a change unless "
+            "they run with skipACL=yes. To grant access, see 'zooscope docs reconfiguration'."
+        )
 
     async def _identities(self) -> Identities:
         try:

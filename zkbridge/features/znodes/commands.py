@@ -344,7 +344,7 @@ class ZnodeCommands:
         )
 
     async def _skips_acls(self, probe: ZooKeeperRequest) -> bool:
-        """Return whether the servers ignore ACLs (``skipACL=yes``). The result is cached for each connection.
+        """Return whether the servers may ignore ACLs (``skipACL=yes``). The result is cached for each connection.
 
         Args:
             probe: A write that the znode's ACL denies and that also has a wrong version, so it can never succeed. The
@@ -362,8 +362,9 @@ class ZnodeCommands:
                 if error.code in (errors.NO_AUTH, errors.BAD_VERSION):
                     self._skips_acls_by_generation = {generation: error.code == errors.BAD_VERSION}
             except (CommandError, TimeoutError):
-                pass  # Assume that the servers enforce ACLs, so that the read can still be answered.
-        return self._skips_acls_by_generation.get(generation, False)
+                pass  # The read can still be answered.
+        # After an inconclusive probe, the server decides about the write itself.
+        return self._skips_acls_by_generation.get(generation, self._allow_changes)
 
     async def _synced_read(self, sync_path: str, *requests: ZooKeeperRequest) -> list[Reply | ZooKeeperError]:
         """Send reads after a sync with the leader. A read-only server has no leader, so the sync is skipped."""

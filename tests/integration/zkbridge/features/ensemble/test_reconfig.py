@@ -160,13 +160,14 @@ async def test_acl_error_explains_how_to_grant_write_access(bridge: Bridge, ense
         set_acl, ensemble_of_three.hosts, ensemble_of_three.super_user, "/zookeeper/config", read_only_acl
     )
     assert int(await bridge.version(), 16), "the configuration must have a version if reconfigEnabled is set"
-    refusal = (await bridge.preview(roles={"1": "observer"})).refusal
-    for error in (refusal, await bridge.expect_error("ensemble.reconfig", roles={"1": "observer"})):
-        assert error is not None
-        assert error.code == "acl-denied"
-        assert "does not let Zooscope write" in error.message
-        assert "/zookeeper/config" in error.hint
-        assert "zooscope docs reconfiguration" in error.hint
+    preview = await bridge.preview(roles={"1": "observer"})
+    assert preview.refusal is None
+    assert "skipACL" in preview.notes[0]
+    error = await bridge.expect_error("ensemble.reconfig", roles={"1": "observer"})
+    assert error.code == "acl-denied"
+    assert "does not let Zooscope write" in error.message
+    assert "/zookeeper/config" in error.hint
+    assert "zooscope docs reconfiguration" in error.hint
     await asyncio.to_thread(grant, ensemble_of_three, "zooscope", "s3cret")
     preview = await bridge.preview(roles={"1": "observer"})
     assert preview.quorum_after.size == 2

@@ -10,6 +10,7 @@ import pytest
 from zkbridge.features.znodes.commands import ZnodeCommands
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.znode import Znode, pack
+from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.editing import AclEntry, ReadZnode
 from zkbridge.protocol.status import Status
 from zkbridge.zookeeper.command_client import CommandClient, Reply
@@ -41,3 +42,13 @@ async def test_detection_write_is_sent_once_and_only_if_changes_are_allowed(allo
     results = await asyncio.gather(*(znodes.read(ReadZnode(path="/a")) for _ in range(10)))
     assert client.write_count == int(allow_changes)
     assert {result.data_problem is None for result in results} == {allow_changes}
+
+
+async def test_no_refusal_is_predicted_if_the_detection_write_is_lost() -> None:
+    class LosingClient(SkipAclClient):
+        async def write(self, request: ZooKeeperRequest) -> Reply:
+            raise CommandError("unknown", "The connection was lost.")
+
+    client = LosingClient(Session(parse_connect_string("host"), float), lambda: Status("live", 0, "tested", 1), float)
+    znode = await ZnodeCommands(client, allow_changes=True).read(ReadZnode(path="/a"))
+    assert (znode.data_problem, znode.acl_problem) == (None, None)
