@@ -69,8 +69,9 @@ def assign_addresses(
     for server in servers:
         matches = [address for address, id_byte in discovered.items() if id_byte == server.id_byte]
         if matches and id_byte_counts[server.id_byte] == 1:
-            # Prefer the server's own host name to one that may be shared, such as that of a load balancer.
-            assign(server, min(matches, key=server.is_other_host))
+            # A removed server can still answer with the ID of its successor, so the configured address comes first.
+            # Then prefer the server's own host name to one that may be shared, such as that of a load balancer.
+            assign(server, next(filter(server.advertises, matches), min(matches, key=server.is_other_host)))
     uses_address_translation = any(
         server.port is not None and server.id in assignments and not server.advertises(assignments[server.id][0])
         for server in servers

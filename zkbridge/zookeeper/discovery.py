@@ -114,6 +114,7 @@ class Discovery:
         self._states: dict[Address, _AddressState] = {}
         self._last_config: str | None = None
         self._last_generation = 0
+        self._placements: set[tuple[str, str, str, int]] = set()
         # The connect string entry that the session is connected to, and the IP address that this entry resolved to.
         self._session_address: tuple[Address, str] | None = None
         self._standalone_id = ""
@@ -139,6 +140,7 @@ class Discovery:
                     address_certainty="nowhere" if self._reaches_foreign(address) else "known",
                 ),
             )
+        self._forget_moved_servers(config or "")
         servers = {address: state.server for address, state in self._states.items() if state.samples}
         addresses = self._hosts().servers if config else self.usable_addresses
         return resolve_members(config, addresses, secure=self._tls is not None, discovered=servers)
@@ -235,6 +237,16 @@ class Discovery:
                     self._note_session_mode(await query_srvr(ip, address[1], tls=self._tls, server_hostname=address[0]))
             return True
         return False
+
+    def _forget_moved_servers(self, config: str) -> None:
+        """Drop the samples of each ID that has a new address. A stopped server would never correct them."""
+        specs = parse_config(config).specs.values()
+        placements = {(spec.id, spec.host, spec.client_host, spec.client_port) for spec in specs}
+        moved = {int(server_id) & 0xFF for server_id, *_ in placements - self._placements}
+        for state in self._states.values():
+            if self._placements and state.server in moved:
+                state.samples.clear()
+        self._placements = placements or self._placements
 
     def _note_session_mode(self, reply: SrvrReply | None) -> None:
         if reply is not None and reply.mode in _SESSION_GRANTING_MODES:

@@ -122,3 +122,9 @@ def test_ids_are_temporary_until_configuration_is_read() -> None:
 def test_server_without_address_gets_no_admin_port() -> None:
     (member,) = with_admin_port((Member("1", "zoo1", 0, address_certainty="nowhere"),), 8080)
     assert member.admin_port is None
+
+
+def test_configured_address_is_preferred_to_a_removed_server_with_the_same_id() -> None:
+    old, new = ("zk", 2181), ("zk", 2184)
+    (member,) = resolve_members("server.1=zk:2888:3888;2184", [old], discovered={old: 1, new: 1})
+    assert (member.host, member.port) == new
