@@ -6,6 +6,8 @@ server.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 import msgspec
 
 from zkbridge.model.observations import format_address
@@ -42,6 +44,15 @@ class ConnectString(msgspec.Struct, frozen=True):
         """Compare the addresses as they are written, except for case."""
         ours, theirs = ({(host.lower(), port) for host, port in hosts.servers} for hosts in (self, other))
         return not ours.isdisjoint(theirs)
+
+    def advise_replacement(self, addresses: Iterable[str]) -> str:
+        """Say how to move to other servers of the same ensemble. Stored state follows only if a server is shared."""
+        servers = ",".join(dict.fromkeys([*addresses, self.first_server]))
+        return (
+            f"Change the connect string to {servers}{self.chroot} in the Connect form, or in the configuration and "
+            f"restart. The old address {self.first_server} keeps the history and the rules, and can be removed once "
+            "Zooscope has run with this string."
+        )
 
     def to_absolute(self, path: str) -> str:
         """Prepend the chroot to a path."""

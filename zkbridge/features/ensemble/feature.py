@@ -9,7 +9,7 @@ import msgspec
 
 from zkbridge.features.ensemble.data_loss import DataLossTracker
 from zkbridge.features.ensemble.events import EnsembleEvents
-from zkbridge.features.ensemble.evidence import ServerProcess
+from zkbridge.features.ensemble.evidence import SERVING_MODES, ServerProcess
 from zkbridge.features.ensemble.load import LoadTracker
 from zkbridge.features.ensemble.reconfig import ReconfigCommands
 from zkbridge.features.ensemble.restarts import RestartDetector
@@ -17,6 +17,7 @@ from zkbridge.features.ensemble.rolling_restart import RestartPlan
 from zkbridge.features.ensemble.servers_topic import ServerDetails
 from zkbridge.features.ensemble.state import EnsembleState
 from zkbridge.features.ensemble.status_topic import ChangeRates, OverheadMeter, build_status, mark_stale
+from zkbridge.model.connect_string import ConnectString
 from zkbridge.model.members import MembershipChange
 from zkbridge.model.observations import (
     CommitTest,
@@ -27,7 +28,7 @@ from zkbridge.model.observations import (
     format_address,
 )
 from zkbridge.protocol import calls, prefixes
-from zkbridge.protocol.base import CommandError, Message, Ms, Path
+from zkbridge.protocol.base import CommandError, ErrorInfo, Message, Ms, Path
 from zkbridge.protocol.ensemble import (
     AcceptDataLoss,
     Ensemble,
@@ -40,7 +41,7 @@ from zkbridge.protocol.ensemble import (
 )
 from zkbridge.protocol.events import Event
 from zkbridge.protocol.problems import HealthStatus
-from zkbridge.protocol.status import AclCoverage, HistoryReach, Status
+from zkbridge.protocol.status import DATA_LOSS_CODES, AclCoverage, HistoryReach, Status
 from zkbridge.protocol.topics import Topic
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.context import Context
@@ -94,6 +95,7 @@ class EnsembleFeature:
         self._history_end: tuple[int, Ms] | None = None
         self._health: HealthStatus = "unknown"
         self._sampled_second = 0
+        self._hosts: ConnectString | None = None
 
         inputs = context.inputs
         # Create server events in the early phase, because later session and group events refer to them as causes.
@@ -123,6 +125,8 @@ class EnsembleFeature:
         self.persist(records)
         connection = services.connection
         dispatcher = services.dispatcher
+        if not self._context.profile.is_managed:  # The lab keeps its own connect string up to date.
+            self._hosts = connection.config.hosts
         self.reconfig_commands = ReconfigCommands(connection.client, connection.read_ensemble, connection.config.tls)
         self.reconfig_commands.register(dispatcher)
 
@@ -212,6 +216,18 @@ class EnsembleFeature:
             self._health = health
             self._status_changed.send()
 
+    def add_connection_advice(self, error: ErrorInfo | None) -> ErrorInfo | None:
+        """Add a new connect string to the session's error, if only servers outside the current one are serving."""
+        if error is None or self._hosts is None or self._context.session.is_connected:
+            return error
+        serving = [probe.member for probe in self.state.probes if probe.mode in SERVING_MODES]
+        addresses = ConnectString(tuple((member.host, member.port) for member in serving))
+        if not serving or self._hosts.shares_server(addresses) or error.code in DATA_LOSS_CODES:
+            return error
+        advice = self._hosts.advise_replacement(member.address for member in serving)
+        hint = f"None of the serving members is in the connect string, unless by an alias. {advice} {error.hint}"
+        return msgspec.structs.replace(error, hint=hint.rstrip())
+
     def _shows_traffic(self, path: Path) -> bool:
         """The servers' counters ignore the chroot, the ACLs and the hidden paths. The mirror respects them."""
         context = self._context
@@ -237,8 +253,10 @@ class EnsembleFeature:
             overhead=self._overhead_meter.value,
             now=now_ms,
         )
+        status = mark_stale(status, context.session, self._history_end)
         return msgspec.structs.replace(
-            mark_stale(status, context.session, self._history_end),
+            status,
+            problem=self.add_connection_advice(status.problem),
             chroot=context.chroot,
             health=self._health,
             history=self._history_reach,

@@ -10,6 +10,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 
 import msgspec
 
+from zkbridge.model.connect_string import ConnectString
 from zkbridge.model.dynamic_config import (
     DynamicConfig,
     format_quorum_change,
@@ -17,6 +18,7 @@ from zkbridge.model.dynamic_config import (
     parse_config,
     with_role,
 )
+from zkbridge.model.members import resolve_members
 from zkbridge.model.observations import format_address
 from zkbridge.model.znode import unpack
 from zkbridge.protocol import calls
@@ -182,6 +184,26 @@ def preview_change(
     except InvalidChangeError as error:
         return msgspec.structs.replace(preview, refusal=error.info)
     return preview
+
+
+def check_connect_string(change: MembershipChange, ensemble: Ensemble, hosts: ConnectString, *, secure: bool) -> str:
+    """Return a warning if ``hosts`` would name no member, or ''. It is no refusal, because they may be aliases."""
+    if not (change.joining or change.leaving):
+        return ""
+    config = "\n".join(f"server.{spec.id}={format_server_spec(spec)}" for spec in change.after.values())
+    addresses = []
+    for member in resolve_members(config, hosts.servers, secure=secure):
+        server = ensemble.servers.get(member.id)
+        if server is not None and server.address:  # Behind NAT or with TLS, this differs from the configured one.
+            addresses.append(server.address)
+        else:
+            addresses.append(member.address if member.port else f"{member.host}:PORT")
+    if {address.lower() for address in addresses} & {format_address(*server).lower() for server in hosts.servers}:
+        return ""
+    return (
+        "No member would remain in Zooscope's connect string. Unless it has an alias of a member, Zooscope will be "
+        f"disconnected when its servers stop. {hosts.advise_replacement(addresses)}"
+    )
 
 
 def _validate_request(config: DynamicConfig, request: Reconfigure) -> None:
@@ -437,7 +459,10 @@ class ReconfigCommands:
         change, preview = await self._plan_and_preview(request)
         if await self._is_disabled(change.before):
             return msgspec.structs.replace(preview, refusal=_disabled_error("Nothing can be changed.").info)
-        warnings = [await self._check_acl()]
+        warnings = [
+            check_connect_string(change, self._ensemble(), self._client.session.hosts, secure=self._tls is not None),
+            await self._check_acl(),
+        ]
         return msgspec.structs.replace(preview, notes=[*filter(None, warnings), *preview.notes])
 
     async def reconfig(self, request: Reconfigure) -> Reconfigured:

@@ -171,7 +171,7 @@ class HealthFeature:
         self._holds = RecoveryHolds(ensemble.data_loss, self.scan_monitor, self.tracker)
         self._restart_monitor = RestartMonitor(ensemble)
         monitors: list[Monitor] = [
-            ZooscopeMonitor(context, self.tree_monitor),
+            ZooscopeMonitor(context, ensemble, self.tree_monitor),
             QuorumMonitor(context, ensemble, applications.detector),
             *servers.monitors,
             self._application_monitor,

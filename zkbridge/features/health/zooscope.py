@@ -7,6 +7,7 @@ from itertools import islice
 
 from msgspec.structs import replace
 
+from zkbridge.features.ensemble.feature import EnsembleFeature
 from zkbridge.features.health.check import ENSEMBLE, ZOOSCOPE, Check, CheckResult, format_path
 from zkbridge.features.health.tree_monitor import LOADING_REASON, TreeMonitor, explain_unusable_tree
 from zkbridge.model.text import format_list
@@ -56,7 +57,8 @@ MAX_EXAMINED_PATHS = 5_000
 
 
 class ZooscopeMonitor:
-    def __init__(self, context: Context, tree_monitor: TreeMonitor) -> None:
+    def __init__(self, context: Context, ensemble: EnsembleFeature, tree_monitor: TreeMonitor) -> None:
+        self._ensemble = ensemble
         self._tree_monitor = tree_monitor
         self._context = context
         self._storage_errors: dict[str, ErrorInfo | None] = {}
@@ -105,7 +107,7 @@ class ZooscopeMonitor:
 
     def _check_connection(self) -> CheckResult:
         session = self._context.session
-        error = session.error
+        error = self._ensemble.add_connection_advice(session.error)
         if session.state == "read-only":
             message = f"Zooscope is connected to {session.server}, which is read-only and may be out of date."
         elif session.is_connected:

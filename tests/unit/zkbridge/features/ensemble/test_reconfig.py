@@ -12,9 +12,11 @@ from zkbridge.features.ensemble.reconfig import (
     InvalidChangeError,
     JoiningServer,
     MembershipChange,
+    check_connect_string,
     plan_change,
     preview_change,
 )
+from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.dynamic_config import (
     DynamicConfig,
     fault_tolerance,
@@ -252,3 +254,17 @@ def test_accepted_change_keeps_a_quorum_even_if_forced(peer_types: list[str], da
 def test_parse_config_never_raises(text: str) -> None:
     config = parse_config(f"server.1={text}\n{text}")
     assert set(config.specs) <= set(config.texts)
+
+
+@pytest.mark.parametrize(
+    ("hosts", "advised"),
+    [
+        ("10.0.0.1:2001/app", ["10.0.0.1:2002,10.0.0.1:2003,10.0.0.1:2001/app"]),
+        ("alias", ["10.0.0.1:2002,10.0.0.1:2003,alias:2181"]),
+        ("10.0.0.1:2001,10.0.0.1:2003", []),
+    ],
+)
+def test_connect_string_is_advised_if_no_member_would_remain(hosts: str, advised: list[str]) -> None:
+    change = plan_change(THREE_VOTERS, Reconfigure(remove=["1"]))
+    warning = check_connect_string(change, ALL_UP, parse_connect_string(hosts), secure=False)
+    assert [word for word in warning.split() if ",10." in word] == advised
