@@ -79,11 +79,14 @@ AclEntries = Annotated[list[AclEntryRequest], Meta(min_length=1, max_length=acl.
 class AclRequest(Request, frozen=True):
     acl: AclEntries
     aversion: Version
+    # The expected czxid. The write fails if the znode has been re-created.
+    czxid: OptionalHex = ""
 
 
 class Acl(Message, frozen=True):
     acl: list[schemas.Entry]
     aversion: int
+    czxid: str
     # If Zooscope is known to be unable to change the ACL, this explains why.
     acl_problem: ErrorInfo | None = None
     # If Zooscope is known to be unable to change the data, this explains why.
@@ -274,7 +277,15 @@ async def get_acl(request: ApiRequest, query: ReadZnode) -> Acl:
         raise RequestError(errors.make_error("not-live", message, "Only the transaction stream records ACLs."))
     entries = schemas.serialize_acl(_require_readable_acl(znode.acl))
     assert znode.stat is not None  # The reply to getACL includes it.
-    return Acl(entries, znode.stat.aversion, znode.acl_problem, znode.data_problem, znode.identities, znode.stale_since)
+    return Acl(
+        entries,
+        znode.stat.aversion,
+        znode.stat.czxid,
+        acl_problem=znode.acl_problem,
+        data_problem=znode.data_problem,
+        identities=znode.identities,
+        stale_since=znode.stale_since,
+    )
 
 
 @router.put("/acl", summary="Set a znode's ACL")
@@ -294,7 +305,7 @@ async def set_acl(request: ApiRequest, path: ZnodePath, body: AclRequest, dry_ru
             entries = acl.restore_digests(entries, _require_readable_acl(znode.acl))
         except acl.InvalidAclError as error:
             raise RequestError(errors.make_error("bad-acl", str(error), "Nothing was changed.")) from None
-    return await _write(request, calls.ZNODE_ACL, SetAcl(path, entries, body.aversion), dry_run)
+    return await _write(request, calls.ZNODE_ACL, SetAcl(path, entries, body.aversion, body.czxid), dry_run)
 
 
 def _parse_new_acl(entries: list[AclEntryRequest]) -> list[AclEntry]:

@@ -238,7 +238,7 @@ def set_acl(znode: Znode, entries: list[Json], version: int | None, recursive: b
     current = api.get("/acl", path=path, allow_stale=False)
     if version not in (None, current["aversion"]):
         raise click.ClickException(f"{path} has ACL version {current['aversion']}, not {version}.")
-    request = {"acl": entries, "aversion": current["aversion"]}
+    request = {"acl": entries, "aversion": current["aversion"], "czxid": current["czxid"]}
     api.send("PUT", "/acl", request, path=path, dry_run=True)
     _show_write_warning(api.get("/znodes", path=path))
     admin_schemes = {entry["scheme"] for entry in entries if "a" in entry["perms"]}

@@ -88,6 +88,8 @@ class SetAcl(Request, frozen=True):
     path: Path
     acl: list[AclEntry]
     aversion: int
+    czxid: OptionalHex = ""
+    """The expected czxid, or empty for any."""
 
 
 class WriteResult(Message, frozen=True):

@@ -241,6 +241,7 @@ class ZnodeCommands:
         validate_acl(request.acl)
         if not request.acl:
             raise CommandError("bad-acl", "An empty ACL would lock out all clients.", "Add at least one entry.")
+        await self._check_zxids(request.path, czxid=request.czxid)
         reply = await self._write(SetAclRequest(self._absolute(request.path), request.acl, request.aversion), request)
         self._on_acl_change([request.path])
         return WriteResult(request.path, to_stat(unpack(reply.value)), format_hex(reply.zxid))
@@ -255,6 +256,9 @@ class ZnodeCommands:
             return
         self._client.require_connection()
         (reply,) = await self._synced_read("/", ExistsRequest(self._absolute(path)))
+        if isinstance(reply, ZooKeeperError) and reply.code == errors.NO_AUTH:
+            (acl,) = await self._client.read(GetAclRequest(self._absolute(path)))  # The admin permission is enough.
+            reply = Reply(acl.value[1], acl.zxid) if isinstance(acl, Reply) else acl
         if not isinstance(reply, Reply):
             return  # The znode is missing or unreadable, so only the server can decide.
         znode = unpack(reply.value)

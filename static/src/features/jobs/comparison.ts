@@ -25,7 +25,7 @@ export interface DiffSide {
   /** Why the value cannot be shown, or "" if it can. */
   error: string;
   acl: readonly AclEntry[];
-  stat: { version: number; mzxid: string; aversion: number };
+  stat: { version: number; czxid: string; mzxid: string; aversion: number };
 }
 
 /** The fields that any source may provide. `data` is in base64. */
@@ -159,7 +159,7 @@ function explainHiddenValue({ redacted, unreadable, missing_reason: reason = "" 
 }
 
 function createSide(source: DiffSide["source"], path: string, znode: ZnodeFields, error = ""): DiffSide {
-  const stat = znode.stat ?? { version: 0, mzxid: "", aversion: 0 };
+  const stat = znode.stat ?? { version: 0, czxid: "", mzxid: "", aversion: 0 };
   const isStale = typeof znode.stale_since === "number";
   const caption = znode.exists ? `version ${znode.stat?.version ?? "unknown"}` : "does not exist";
   return {

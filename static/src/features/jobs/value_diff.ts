@@ -241,7 +241,7 @@ async function writeAcl({ services, difference, from, to, onWrite }: OverwriteOp
   if (!services.permissions.paths.allows("znode.acl", path))
     return { code: "not-permitted", message: "You do not have permission to change its ACL.", hint: "" };
   const acl = from.acl.map(({ scheme, id, perms }) => ({ scheme, id, perms }));
-  const body = { acl, aversion: stat.aversion };
+  const body = { acl, aversion: stat.aversion, czxid: stat.czxid };
   const { error } = await services.api.request("PUT", "/api/acl", { query: { path }, body });
   if (!error) onWrite({ message: `Updated the ACL of ${truncateName(path)}.` });
   return error;

@@ -135,6 +135,8 @@ function matchIdentity(entry: AclEntry & { user?: string }, identities: Zooscope
 export interface ZnodeAcl {
   entries: readonly AclEntry[];
   aversion: number;
+  /** Tells the znode from a re-created one, which can have the same ACL version. */
+  czxid: string;
   /** Why Zooscope cannot change the ACL, if that is known. */
   aclError: ErrorInfo | null;
   /** Why Zooscope cannot change the data, if that is known. */
@@ -163,11 +165,12 @@ export async function fetchAcl(api: ApiClient, path: string, { allowStale = fals
 
 /** Parses the ACL in a response, or the current ACL in a version conflict. */
 export function parseAcl(response: Partial<Acl>): ZnodeAcl | null {
-  const { acl, aversion } = response;
+  const { acl, aversion, czxid = "" } = response;
   if (!Array.isArray(acl) || typeof aversion !== "number") return null;
   return {
     entries: acl,
     aversion,
+    czxid,
     aclError: response.acl_problem ?? null,
     dataError: response.data_problem ?? null,
     identities: response.identities?.map(([scheme, name]) => [String(scheme), String(name)]) ?? null,

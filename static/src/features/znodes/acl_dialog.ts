@@ -33,6 +33,8 @@ const MODE_CHOICES = [
 
 const CONFLICT_WARNING =
   "This ACL changed after you opened it. Your version is above, and the current version is below.";
+const RECREATED_WARNING =
+  "This znode was deleted and re-created after you opened it. Your ACL is above, and that of the new znode is below.";
 
 /** Edits the ACL of a znode. Applying the ACL to a whole subtree starts a background job. */
 @customElement("zs-acl-dialog")
@@ -162,8 +164,9 @@ export class AclDialog extends Dialog {
   }
 
   private renderConflict(conflicting: ZnodeAcl): TemplateResult {
+    const warning = conflicting.czxid === this.original?.czxid ? CONFLICT_WARNING : RECREATED_WARNING;
     // A note with the tone "unknown" is styled as a warning.
-    return html`${note("unknown", CONFLICT_WARNING)} ${aclList(conflicting.entries)}
+    return html`${note("unknown", warning)} ${aclList(conflicting.entries)}
       <button type="button" class="btn-text" @click=${() => this.resetTo(conflicting)}>
         Reset to the current version
       </button>`;
@@ -198,8 +201,8 @@ export class AclDialog extends Dialog {
     const { api } = this.services;
     // The write succeeds only if the ACL still has this version. After a conflict, the user has chosen to overwrite the
     // other client's ACL, so expect that ACL's version.
-    const aversion = (this.conflicting ?? this.original)?.aversion ?? 0;
-    const body = { acl: this.draft.map(toRequestEntry), aversion };
+    const { aversion = 0, czxid = "" } = this.conflicting ?? this.original ?? {};
+    const body = { acl: this.draft.map(toRequestEntry), aversion, czxid };
     const outcome = await api.request("PUT", "/api/acl", { query: { path }, body });
     if (outcome.ok || outcome.error?.code !== "wrong-version") return outcome;
     // Another client has changed the ACL. Take the current one from the error response, or else fetch it.
@@ -229,6 +232,9 @@ export class BulkAclDialog extends Dialog {
   /** Whether the user has accepted a lockout, which is an ACL that denies READ or ADMIN to everyone or to Zooscope. */
   @state() private isLockoutConfirmed = false;
 
+  /** The ACLs from when the dialog opened, so that a znode that has been re-created since is left alone. */
+  private readonly originals = new Map<string, ZnodeAcl | null>();
+
   private readonly batch = new BatchController(this, {
     getPaths: () => this.paths,
     describe: () => this.heading,
@@ -252,6 +258,18 @@ export class BulkAclDialog extends Dialog {
     return this.batch.phase === "ready" && this.draft !== INITIAL_DRAFT;
   }
 
+  override connectedCallback(): void {
+    super.connectedCallback();
+    void this.load();
+  }
+
+  private async load(): Promise<void> {
+    for (const path of this.paths) {
+      if (!this.isConnected || this.batch.phase !== "ready") return;
+      this.originals.set(path, (await fetchAcl(this.services.api, path)).acl);
+    }
+  }
+
   private get heading(): string {
     return `ACL of ${pluralize(this.paths.length, "znode")}`;
   }
@@ -272,12 +290,13 @@ export class BulkAclDialog extends Dialog {
     );
   }
 
-  /** Replaces one znode's ACL. The current ACL is fetched first, because the request needs its version. */
+  /** Replaces one znode's ACL. The request needs its version, which is fetched now if it has not been loaded. */
   private async replaceAcl(path: string) {
     const { api } = this.services;
-    const { acl, error } = await fetchAcl(api, path);
+    const original = this.originals.get(path);
+    const { acl, error } = original ? { acl: original, error: null } : await fetchAcl(api, path);
     if (!acl) return { ok: false, error };
-    const body = { acl: this.draft.map(toRequestEntry), aversion: acl.aversion };
+    const body = { acl: this.draft.map(toRequestEntry), aversion: acl.aversion, czxid: acl.czxid };
     return api.request("PUT", "/api/acl", { query: { path }, body });
   }
 }

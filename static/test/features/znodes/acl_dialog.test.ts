@@ -8,7 +8,7 @@ describe("AclDialog", () => {
     { scheme: "digest", id: "bob:•••", perms: "cdrwa" },
   ];
   const serveAcl = ({ method, pathname }: { method: string; pathname: string }) =>
-    method === "GET" && pathname === "/api/acl" ? { acl, aversion: 3 } : undefined;
+    method === "GET" && pathname === "/api/acl" ? { acl, aversion: 3, czxid: "0x1" } : undefined;
 
   it("saves with the ACL version that it read, keeps a masked digest, and invalidates the cached ACL", async () => {
     const page = await mountAsOperator(serveAcl, ({ method }) => (method === "PUT" ? OK : undefined));
@@ -20,6 +20,7 @@ describe("AclDialog", () => {
     expect(page.server.requests.at(-1)?.body).toEqual({
       acl: [{ scheme: "digest", id: "bob:•••", perms: "cdrwa" }],
       aversion: 3,
+      czxid: "0x1",
     });
     expect(invalidate).toHaveBeenCalledOnce();
   });
@@ -59,8 +60,11 @@ describe("AclDialog", () => {
     expect(page.button("Save ACL").disabled).toBe(false);
   });
 
-  it("shows both ACLs after a conflict and can overwrite", async () => {
-    const current = { acl: [{ scheme: "world", id: "anyone", perms: "cdrwa" }], aversion: 4 };
+  it.each([
+    ["0x1", "ACL changed"],
+    ["0x2", "re-created"],
+  ])("shows both ACLs after a conflict with czxid %s and can overwrite", async (czxid, warning) => {
+    const current = { acl: [{ scheme: "world", id: "anyone", perms: "cdrwa" }], aversion: 4, czxid };
     let readCount = 0;
     const page = await mountAsOperator(({ method, pathname, body }) => {
       if (pathname !== "/api/acl") return undefined;
@@ -70,18 +74,19 @@ describe("AclDialog", () => {
       }
       // Another client changes the ACL after the dialog's first read.
       readCount += 1;
-      return readCount === 1 ? { acl, aversion: 3 } : current;
+      return readCount === 1 ? { acl, aversion: 3, czxid: "0x1" } : current;
     });
     await page.runAction("acl", "/app");
     await page.click("Remove entry 1: Anyone");
     await page.click("Save ACL");
     await page.settle();
-    expect(page.text()).toContain("ACL changed");
+    expect(page.text()).toContain(warning);
     expect(page.text(".acl")).toContain("Anyone has all permissions.");
     await page.click("Overwrite");
     expect(page.server.requests.at(-1)?.body).toEqual({
       acl: [{ scheme: "digest", id: "bob:•••", perms: "cdrwa" }],
       aversion: 4,
+      czxid,
     });
     expect(page.dialog).toBeNull();
   });
@@ -138,23 +143,25 @@ describe("AclDialog", () => {
   });
 });
 
-it("replaces each ACL at its current version, after a lockout is confirmed", async () => {
+it("replaces each ACL as it was when the dialog opened, after a lockout is confirmed", async () => {
+  let czxid = "0x1";
   const page = await mountAsOperator(({ method, pathname, path }) => {
     if (pathname !== "/api/acl") return undefined;
-    return method === "GET" ? { acl: [], aversion: path === "/a" ? 3 : 7 } : OK;
+    return method === "GET" ? { acl: [], aversion: path === "/a" ? 3 : 7, czxid } : OK;
   });
   await page.runAction("acl", "/a", "/b");
   // The form starts with all permissions for anyone. Without ADMIN, nobody could change the ACLs again.
   await page.toggle("admin");
   expect(page.button("Apply to 2 znodes").disabled).toBe(true);
   await page.toggle("Apply anyway");
+  czxid = "0x2";
   await page.click("Apply to 2 znodes");
 
   const acl = [{ scheme: "world", id: "anyone", perms: "cdrw" }];
   const updates = page.server.requests.filter(({ method }) => method === "PUT").map(({ path, body }) => [path, body]);
   expect(updates).toEqual([
-    ["/a", { acl, aversion: 3 }],
-    ["/b", { acl, aversion: 7 }],
+    ["/a", { acl, aversion: 3, czxid: "0x1" }],
+    ["/b", { acl, aversion: 7, czxid: "0x1" }],
   ]);
   expect(page.text()).toContain("2 of 2 done.");
 });
