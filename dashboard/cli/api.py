@@ -16,6 +16,7 @@ import urllib3
 
 from dashboard.core import state_dir
 from dashboard.paths import get_home, get_selected_state_dir
+from zkbridge.common.abbreviation import escape_invisible
 from zkbridge.launcher import run_dir
 
 Json = dict[str, Any]
@@ -30,7 +31,7 @@ class ApiError(click.ClickException):
     """A request failed. ``code`` is the error code of the API."""
 
     def __init__(self, code: str, message: str, hint: str = "") -> None:
-        super().__init__(f"{message} {hint}".rstrip())
+        super().__init__(escape_invisible(f"{message} {hint}".rstrip()))
         self.code = code
 
 

@@ -93,7 +93,7 @@ def history(
             for change, line in zip(changes, table.format(map(_format_change, changes)), strict=True):
                 print(line, flush=True)
                 if change["diff"]:
-                    write(change["diff"])
+                    write(*change["diff"].split("\n"))
         else:
             table.write(map(_format_change, changes))
 

@@ -87,7 +87,7 @@ def run(api: Api, endpoint: str, parameters: Json, file: BinaryIO | None = None)
 
     def interrupt(number: int, _: object) -> None:
         if interrupts:
-            note("\nThe job may still be running.")
+            note("", "The job may still be running.")
             raise KeyboardInterrupt
         interrupts.append(number)
 

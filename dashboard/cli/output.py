@@ -26,12 +26,13 @@ MAX_COLUMN_CHARS = 100
 Row = Sequence[object]
 
 
-def write(text: str, file: TextIO | None = None) -> None:
-    print(escape(text), file=file or sys.stdout, flush=True)
+def write(*lines: str, file: TextIO | None = None) -> None:
+    """Print each argument as one line. A newline in it is escaped, so that quoted text cannot forge a line."""
+    print("\n".join(escape(line).replace("\n", r"\x0a") for line in lines), file=file or sys.stdout, flush=True)
 
 
-def note(text: str) -> None:
-    write(text, sys.stderr)
+def note(*lines: str) -> None:
+    write(*lines, file=sys.stderr)
 
 
 def write_json(value: object, *, indent: int | None = 2) -> None:
@@ -42,11 +43,11 @@ def is_json() -> bool:
     return get_flags().format == "json"
 
 
-def write_result(result: Json, message: str) -> None:
+def write_result(result: Json, *lines: str) -> None:
     if is_json():
-        write_json(result | {"message": message})
+        write_json(result | {"message": "\n".join(lines)})
     else:
-        write(message)
+        write(*lines)
 
 
 class Table:
@@ -105,10 +106,11 @@ def format_decoded(decoded: Json) -> str:
 
 def format_acl(entries: Iterable[Json]) -> str:
     """Use zkCli's notation. The password of an entry is masked."""
-    return ",".join(
+    text = ",".join(
         f"{entry['scheme']}:{entry['user'] + ':•••' if 'user' in entry else entry['id']}:{entry['perms']}"
         for entry in entries
     )
+    return escape_invisible(text)
 
 
 def format_diff(old: str, new: str) -> str:
@@ -164,12 +166,12 @@ def announce_cluster(cluster: str) -> None:
         raise click.UsageError(f"Name the cluster to change, with --cluster or CLUSTER:/PATH: {', '.join(names)}.")
 
 
-def approve(target: Znode, plan: Json, summary: str) -> bool:
+def approve(target: Znode, plan: Json, *summary: str) -> bool:
     """Show a planned change, and return whether to apply it. After ``--dry-run``, the plan is the result."""
     if get_flags().dry_run:
-        write_result(plan, summary)
+        write_result(plan, *summary)
     elif not get_flags().yes:
-        note(summary)
+        note(*summary)
         confirm(f"Apply this at {Api(target.cluster).url}?")
     return not get_flags().dry_run
 

@@ -60,7 +60,7 @@ def write_alternatives(api: Api, dry_run: Json) -> None:
     """Print the other moments and choices that a dry run offers. Only that of a restore has any."""
     report = dry_run.get("report", {})
     for number, burst in enumerate(report.get("bursts", ()), 1):
-        note(f"{number}. {format_burst(burst)}\n   {format_command(api, dry_run, before=burst['before'])}")
+        note(f"{number}. {format_burst(burst)}", f"   {format_command(api, dry_run, before=burst['before'])}")
     if "bursts" in report:
         for warning in report.get("warnings", ()):
             note(f"Warning: {warning}")

@@ -73,7 +73,7 @@ def _note_other_clusters(api: Api, name: str) -> None:
         f"{other['name']} ({other['health']})" for other in api.get("/clusters")["clusters"] if other["name"] != name
     ]
     if others:
-        note(f"\nOther clusters, for --cluster: {', '.join(others)}.")
+        note("", f"Other clusters, for --cluster: {', '.join(others)}.")
 
 
 def is_checked(cluster: Json) -> bool:
@@ -194,7 +194,7 @@ def _write_table(table: Json) -> None:
     if not table["rows"]:
         note(f"The table {table['table']} has no matching rows.")
     if others := [summary["id"] for summary in table["tables"] if summary["id"] != table["table"]]:
-        note(f"\nOther values of --table: {', '.join(others)}.")
+        note("", f"Other values of --table: {', '.join(others)}.")
 
 
 def _write_section(header: list[str], rows: list[list[object]]) -> None:

@@ -153,7 +153,7 @@ def get(znode: Znode, at: int | None, decoder: str | None, raw: bool) -> None:
             warn_if_stale(response.headers.get("Zooscope-Stale-Since"))
             data = response.data
         if sys.stdout.isatty():
-            write(data.decode(errors="backslashreplace"))
+            write(*data.decode(errors="backslashreplace").split("\n"))
         else:
             sys.stdout.buffer.write(data)
         return
@@ -164,7 +164,7 @@ def get(znode: Znode, at: int | None, decoder: str | None, raw: bool) -> None:
         return
     if decoded["text"] is None:
         note("The data could not be decoded, and is shown in hexadecimal.")
-    write(format_decoded(decoded).removesuffix("\n"))
+    write(*format_decoded(decoded).removesuffix("\n").split("\n"))
 
 
 @options.command("zooscope stat /app/config")
@@ -213,7 +213,7 @@ def get_acl(znode: Znode) -> None:
     if is_json():
         write_json(current)
     else:
-        write(escape_invisible(format_acl(current["acl"])))
+        write(format_acl(current["acl"]))
 
 
 @options.command("zooscope acl set /app world:anyone:r,ip:10.0.0.0/8:cdrwa --recursive", name="set", writes=True)
@@ -246,8 +246,8 @@ def set_acl(znode: Znode, entries: list[Json], version: int | None, recursive: b
         note("Warning: Only the ZooKeeper superuser can change this ACL again.")
     elif not admin_schemes & {"world", "auth"}:
         note("Warning: Zooscope keeps admin access only if one of the entries matches its credentials.")
-    summary = f"The ACL of {path} would be replaced:\n-{format_acl(current['acl'])}\n+{format_acl(entries)}"
-    if approve(znode, current, summary):
+    diff = f"-{format_acl(current['acl'])}", f"+{format_acl(entries)}"
+    if approve(znode, current, f"The ACL of {path} would be replaced:", *diff):
         write_result(api.send("PUT", "/acl", request, path=path), f"Changed the ACL of {path}.")
 
 
@@ -391,7 +391,8 @@ def _replace(api: Api, znode: Znode, current: Json, data: bytes, decoder: str) -
     )
     if _is_json_document(old) and (error := _find_json_error(data)):
         note(f"Warning: This replaces valid JSON with invalid JSON: {error}.")
-    if not approve(znode, current, f"Version {current['stat']['version']} of {znode.path} would be replaced:\n{diff}"):
+    heading = f"Version {current['stat']['version']} of {znode.path} would be replaced:"
+    if not approve(znode, current, heading, *diff.split("\n")):
         return False
     result = _send_data(api, current, data)
     write_result(result, f"Wrote version {result['stat']['version']} of {znode.path}.")

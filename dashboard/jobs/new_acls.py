@@ -9,7 +9,7 @@ from typing import Literal, NamedTuple
 from dashboard.core.acl import mask_digest
 from dashboard.jobs.context import BridgeClient
 from dashboard.jobs.subtree import ZnodeItem, has_hidden_digests, has_masked_digests, is_unknown_acl
-from zkbridge.common.abbreviation import abbreviate
+from zkbridge.common.abbreviation import abbreviate, escape_invisible
 from zkbridge.protocol.editing import MAX_CHECKED_DIGESTS, OPEN_ACL, AclEntry
 
 MAX_LISTED_ACLS = 10
@@ -114,9 +114,8 @@ def _exceeds(acl: Sequence[AclEntry], other: Sequence[AclEntry], perms: str) -> 
 
 
 def _format_acl(acl: Sequence[AclEntry]) -> str:
-    return abbreviate(
-        ", ".join(f"{ace.scheme}:{mask_digest(ace).id}:{ace.perms}" for ace in acl), MAX_QUOTED_CHARACTERS
-    )
+    text = ", ".join(f"{ace.scheme}:{mask_digest(ace).id}:{ace.perms}" for ace in acl)
+    return escape_invisible(abbreviate(text, MAX_QUOTED_CHARACTERS))
 
 
 class Tally:

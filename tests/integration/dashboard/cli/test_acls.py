@@ -49,3 +49,9 @@ def test_znode_that_is_recreated_during_the_prompt_keeps_its_acl(
         command.wait_for_output("re-created")
         assert command.process.wait(TIMEOUT_SECONDS) == 2
         assert zk.get_acls("/again")[0] == acl
+
+
+def test_newline_in_an_id_forges_no_line(cli: Client, zk: KazooClient) -> None:
+    zk.create("/forged", acl=[make_acl("world", "anyone", all=True), make_acl("digest", "a\n+b:c", read=True)])
+    lines = cli.text("acl set /forged world:anyone:ra --dry-run").splitlines()
+    assert lines[1:] == ["-world:anyone:cdrwa,digest:a\\x0a+b:•••:r", "+world:anyone:ra"]

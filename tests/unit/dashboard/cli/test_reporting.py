@@ -3,6 +3,8 @@
 import pytest
 
 from dashboard.cli import reporting
+from dashboard.cli.api import ApiError
+from dashboard.cli.output import note
 
 
 def test_job_without_a_message_prints_no_blank_line(
@@ -13,3 +15,9 @@ def test_job_without_a_message_prints_no_blank_line(
         for line in ("", "Deleted 500", ""):
             progress.show_line(line)
     assert capsys.readouterr().err == "Deleted 500\n"
+
+
+def test_message_is_one_line(capsys: pytest.CaptureFixture[str]) -> None:
+    note("a\nb", "c")
+    assert capsys.readouterr().err.splitlines() == [r"a\x0ab", "c"]
+    assert ApiError("failed", "a\nb").message == r"a\x0ab"
