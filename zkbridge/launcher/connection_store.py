@@ -43,8 +43,8 @@ SHARED_SUBTABLES = ("webhook", "notifications", "heartbeat")
 # The keys that a `Connection` and a cluster's table have in common.
 _KEYS = ("title", "zookeeper", "redacted", "allow_changes", "on_demand")
 
-# The secret files that the form creates, in both forms that 1.0.0rc4 kept. A suffix such as 20260131 is a user's date.
-_OWN_SECRET_FILE = re.compile(r"(form-[0-9a-f]{16}|[\w.-]+-(?!20\d{6})[0-9a-f]{8})\.secret")
+# The secret files that the form creates. It deletes no others.
+_OWN_SECRET_FILE = re.compile(r"form-[0-9a-f]{16}\.secret")
 
 _TRIAL_VARIABLE = "SECRET"
 

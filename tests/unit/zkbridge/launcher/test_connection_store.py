@@ -159,7 +159,12 @@ def test_new_cluster_is_tested_without_the_certificate_of_its_namesake(store: Co
 
 @pytest.mark.parametrize(
     ("name", "is_deleted"),
-    [("a.secret", False), ("a-20260131.secret", False), ("../a-0123abcd.secret", False), ("a-0123abcd.secret", True)],
+    [
+        ("a.secret", False),
+        ("zk-1a2b3c4d.secret", False),
+        ("../form-0123456789abcdef.secret", False),
+        ("form-0123456789abcdef.secret", True),
+    ],
 )
 def test_only_secrets_of_the_form_are_deleted(store: ConnectionStore, name: str, is_deleted: bool) -> None:
     secret = store.file.parent / name
