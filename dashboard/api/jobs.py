@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import hashlib
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -996,8 +997,10 @@ async def _start_job(
         if destination is not None and destination.cluster.private:
             parameters = {name: value for name, value in parameters.items() if name != "to"}
         job.audit_entry = actions.build_audit_entry(request, kind, path, parameters)
+        connections = getattr(request, "scope", {}).get("connections")
         with actions.handle_audit_errors(job.audit_entry):
-            await store.create(job)
+            async with connections.exclude_changes() if connections else contextlib.nullcontext():
+                await store.create(job)
     else:
         await store.create(job)
     try:

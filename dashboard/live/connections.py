@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import AbstractAsyncContextManager
 
 import msgspec
 from django.conf import settings
@@ -16,7 +17,14 @@ from dashboard.core.errors import RequestError, make_error
 from dashboard.live.hub import ClusterBoard, Hub
 from zkbridge import ipc
 from zkbridge.common.clusters import Cluster
-from zkbridge.common.connections import ConnectionReply, ConnectionRequest, TryConnection
+from zkbridge.common.connections import (
+    ApplyChange,
+    Change,
+    ConnectionReply,
+    ConnectionRequest,
+    ListConnections,
+    TryConnection,
+)
 
 # Longer than the launcher takes for a connection test, or waits for a new bridge.
 LAUNCHER_TIMEOUT_SECONDS = 50.0
@@ -33,20 +41,46 @@ class Connections:
         self._lock = asyncio.Lock()  # Keeps an older reply from being applied after a newer one.
         self._assign_hubs(configured)
 
-    async def call(self, request: ConnectionRequest) -> ConnectionReply:
+    async def call(self, request: ListConnections | TryConnection) -> ConnectionReply:
         """Send a request to the launcher, and adopt the clusters in its reply. Raise `RequestError` without a reply."""
         if isinstance(request, TryConnection):
             return await _send(request)
         async with self._lock:
             reply = await _send(request)
-            # A bridge keeps running if only its receivers change, so its hub and the plans stay valid too.
-            known = {cluster.socket: cluster for cluster in settings.CLUSTERS}
-            current = tuple(known.get(cluster.socket, cluster) for cluster in reply.clusters)
-            if current != settings.CLUSTERS:
-                await self._adopt(current)
+            await self._adopt(reply)
             return reply
 
-    async def _adopt(self, current: tuple[Cluster, ...]) -> None:
+    async def apply(
+        self, change: Change, is_busy: Callable[[str], Awaitable[bool]], on_stored: Callable[[], Awaitable[None]]
+    ) -> ConnectionReply:
+        """Like `call`, for a change.
+
+        Args:
+            is_busy: Returns whether a job is running on the named cluster.
+            on_stored: Awaited if the change may have been stored, before any request can reach a new bridge.
+        """
+        async with self._lock:
+            busy = [cluster.name for cluster in settings.CLUSTERS if await is_busy(cluster.name)]
+            try:
+                reply = await _send(ApplyChange(change, busy))
+            except RequestError:
+                await on_stored()
+                raise
+            if reply.question is None and (reply.error is None or reply.error.code == "unknown"):
+                await on_stored()
+            await self._adopt(reply)
+            return reply
+
+    def exclude_changes(self) -> AbstractAsyncContextManager[None]:
+        """Enter this to store a job. A change in progress would not know about the job, and could stop its bridge."""
+        return self._lock
+
+    async def _adopt(self, reply: ConnectionReply) -> None:
+        # A bridge keeps running if only its receivers change, so its hub and the plans stay valid too.
+        known = {cluster.socket: cluster for cluster in settings.CLUSTERS}
+        current = tuple(known.get(cluster.socket, cluster) for cluster in reply.clusters)
+        if current == settings.CLUSTERS:
+            return
         retired = [(cluster, hub) for cluster, hub in self.hubs if cluster not in current]
         for cluster in current:
             if cluster not in settings.CLUSTERS:

@@ -57,9 +57,6 @@ FORM_IS_OFF = make_error(
 )
 NO_SUCH_CLUSTER = make_error("not-found", "This cluster does not exist.", "It may have been removed.")
 ADMINS_ONLY = make_error("not-permitted", "Only admins can manage clusters.", "Ask an administrator.")
-JOB_IS_RUNNING = make_error(
-    "invalid-state", "A job is running on this cluster, so nothing was changed.", "Wait for it to finish, or cancel it."
-)
 UNCONFIRMED = make_error("unconfirmed", "Nothing was saved, because the change must be confirmed.")
 
 # The event loop holds only weak references to tasks.
@@ -256,8 +253,6 @@ def _choose_name(title: str) -> str:
 
 async def _submit(request: HttpRequest, user: SignedInUser, action: Action) -> HttpResponse:
     name = action.name
-    if isinstance(action, EditConnection | RemoveConnection) and await store.has_running_job(name):
-        raise RequestError(JOB_IS_RUNNING)
     reply = await perform(request, user, action)
     if isinstance(action, TryConnection):  # A diagnosis is the result of a test, not a failed request.
         return JsonResponse(msgspec.to_builtins({"problem": reply.error} if reply.error else reply.trial))
@@ -297,12 +292,12 @@ async def _perform(actor: audit_log.Actor, connections: Connections, action: Act
         entry.parameters |= {"removed": not action.url}
     await sync_to_async(audit_log.open_entry)(entry)
     try:
-        reply = await connections.call(action)
+        if isinstance(action, TryConnection):
+            reply = await connections.call(action)
+        else:
+            reply = await connections.apply(action, store.has_running_job, lambda: _revoke_access(action, actor))
     except RequestError as error:
         reply = ConnectionReply([], [], error=error.info)
-    # A removal with an unknown outcome has probably been stored, and then cannot be repeated.
-    if isinstance(action, RemoveConnection) and (reply.error is None or reply.error.code == "unknown"):
-        await _revoke_access(name, actor)
     if error_info := reply.error or (reply.question and UNCONFIRMED):
         result = audit_log.Result.UNKNOWN if error_info.code == "unknown" else audit_log.Result.FAILED
         await audit_log.close_entry(entry, result, {"problem": msgspec.to_builtins(error_info)}, error_info.code)
@@ -313,9 +308,11 @@ async def _perform(actor: audit_log.Actor, connections: Connections, action: Act
 
 @sync_to_async
 @transaction.atomic
-def _revoke_access(name: str, actor: audit_log.Actor) -> None:
-    """Revoke a cluster's grants and invite links, which would otherwise open the next cluster of that name."""
-    access_links.revoke_invites(name, actor)
-    for grant in Grant.objects.filter(cluster=name):
-        if grantee := grant.user or grant.group:
-            users.revoke(grantee, grant.permission, grant.prefix, name, actor)
+def _revoke_access(change: Change, actor: audit_log.Actor) -> None:
+    """Revoke the grants and invite links that would open more after a change than they were meant to."""
+    name = change.name
+    if isinstance(change, RemoveConnection):  # The next cluster can get the same name.
+        access_links.revoke_invites(name, actor)
+        for grant in Grant.objects.filter(cluster=name):
+            if grantee := grant.user or grant.group:
+                users.revoke(grantee, grant.permission, grant.prefix, name, actor)

@@ -130,7 +130,16 @@ class SetHeartbeat(Request, frozen=True, tag="heartbeat.set"):
 # In every change, ``name`` is that of the cluster.
 ReceiverChange = AddReceiver | RemoveReceiver | SetHeartbeat
 Change = AddConnection | EditConnection | RemoveConnection | ReceiverChange
-ConnectionRequest = ListConnections | TryConnection | Change
+
+
+class ApplyChange(Request, frozen=True, tag="apply"):
+    """Make a change, unless that would stop the bridge of one of the ``busy`` clusters, on which jobs are running."""
+
+    change: Change
+    busy: list[str]
+
+
+ConnectionRequest = ListConnections | TryConnection | ApplyChange
 
 
 class Trial(Message, frozen=True):

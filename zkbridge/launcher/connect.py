@@ -114,8 +114,8 @@ class Connect(Serve):
                 async with self._lock:
                     if isinstance(request, ListConnections):
                         entries, notices = list(self._store.list_entries().values()), self._list_notices()
-                    elif not (question := await self._ask(request)):
-                        await self._change(request)
+                    elif not (question := await self._ask(request.change)):
+                        await self._change(request.change, request.busy)
         except (ConfigError, ConnectStringError) as error:
             error_info = ErrorInfo("invalid-state", str(error), "Correct the configuration file, and try again.")
         except StorageError as error:
@@ -169,8 +169,11 @@ class Connect(Serve):
                 warnings[:0] = [warning for warning in trial.warnings if warning.code == "no-redacted-path"]
         return Question(warnings, answers) if warnings else None
 
-    async def _change(self, change: Change) -> None:
-        clusters = await asyncio.to_thread(self._store.apply, change)  # Checking a receiver starts a process.
+    async def _change(self, change: Change, busy: Sequence[str]) -> None:
+        must_keep = [bridge.stored for name, bridge in self._running.items() if name in busy]
+        clusters = await asyncio.to_thread(
+            self._store.apply, change, must_keep
+        )  # Checking a receiver starts a process.
         is_same_ensemble = isinstance(change, EditConnection) and change.confirmation == "same-ensemble"
         try:
             started = await self._update_bridges(clusters, moved=change.name if is_same_ensemble else "")
@@ -222,10 +225,10 @@ class Connect(Serve):
         return started
 
     async def _reload_receivers(self, spec: BridgeSpec) -> None:
-        """Avoid a restart, which would leave a gap in the history, and send every open alert to the others again."""
+        """Avoid a restart, which would interrupt jobs, leave a gap in the history, and send every open alert again."""
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(BRIDGE_TIMEOUT_SECONDS):
                 await anext(readiness.follow_status(spec.cluster.socket))  # It may still be starting.
                 if await readiness.call(spec.cluster.socket, calls.ALERTS_RELOAD.name):
                     return
-        await self.supervisor.terminate(spec.program)  # It restarts with the new settings.
+        raise CommandError("failed", "a bridge did not load its new receivers")

@@ -9,7 +9,7 @@ import contextlib
 import os
 import re
 import secrets
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -122,8 +122,11 @@ class ConnectionStore:
             cluster = replace(cluster, digest_file="", digest_env=_TRIAL_VARIABLE)
         return cluster, {_TRIAL_VARIABLE: next(iter(draft.secrets.values()))}
 
-    def apply(self, change: Change) -> tuple[Cluster, ...]:
+    def apply(self, change: Change, must_keep: Sequence[Cluster] = ()) -> tuple[Cluster, ...]:
         """Store a change atomically, and return all clusters. If this raises, nothing was changed.
+
+        Args:
+            must_keep: The running settings of the clusters with jobs. Only their receivers may differ afterward.
 
         Raises:
             CommandError: The change is invalid or outdated, or the disk has failed.
@@ -132,6 +135,13 @@ class ConnectionStore:
         text = self._read()
         self.check(change, self._list_entries(text))
         draft = self._draft(text, change)
+        kept = [cluster.without_receivers for cluster in draft.clusters]
+        if any(cluster.without_receivers not in kept for cluster in must_keep):
+            raise CommandError(
+                "invalid-state",
+                "Saving would disconnect a cluster on which a job is running, so nothing was changed.",
+                "Wait for the job to finish, or cancel it. Saving also applies any edits to the configuration file.",
+            )
         try:
             self._directory.mkdir(mode=0o700, exist_ok=True)
             for name, secret in draft.secrets.items():

@@ -267,6 +267,35 @@ def test_receivers_change_without_a_restart_and_their_urls_stay_secret(
     assert PASSWORD not in serve.output
 
 
+def test_no_change_restarts_a_bridge_during_a_job(serve: Command, admin: FormUser, hosts: str) -> None:
+    def add_receiver(name: str) -> bool:
+        fields = {"action": "add", "receiver": name, "severity": "critical", "url": "http://127.0.0.1:1/"}
+        return admin.fetch("/c/busy/receivers", fields).ok
+
+    with connected(hosts) as client:
+        client.create("/source")
+    assert admin.submit("save", title="busy", zookeeper=hosts, allow_changes="on") == "ok"
+    admin.wait_for_text("/api/znodes?path=/source", "czxid")
+    move = {"path": "/source", "confirm": "/source", "to": "/target"}
+    plan = admin.post("/api/jobs/move", move | {"dry_run": True})[1]["job"]["id"]
+    admin.wait_for_text(f"/api/jobs/{plan}", "expires_at")
+    file = serve.home / "state/clusters/zooscope.toml"
+    file.write_text(edited := file.read_text() + "history_retention_days = 99\n")
+    processes = serve.running()
+    os.kill(processes["bridge-busy"], signal.SIGSTOP)
+    try:
+        job = admin.post("/api/jobs/move", move | {"dry_run_id": plan})[1]["job"]["id"]
+        assert not add_receiver("early")
+        assert admin.submit("save-anyway", title="other", zookeeper=hosts) == "invalid-state"
+        assert admin.submit("remove", "busy") == "invalid-state"
+    finally:
+        os.kill(processes["bridge-busy"], signal.SIGCONT)
+    wait_for("the move is done", lambda: admin.get(f"/api/jobs/{job}")["job"]["state"] == "done")
+    assert (serve.running(), file.read_text()) == (processes, edited)
+    assert add_receiver("late")
+    assert admin.submit("remove", "busy") == "ok"
+
+
 def test_variables_of_the_alerts_guide_apply_to_the_form(tmp_path: Path, hosts: str, receiver: Receiver) -> None:
     with serving(tmp_path, ZOOSCOPE_WEBHOOK_URL=receiver.url, ZOOSCOPE_HEARTBEAT_URL=receiver.url) as serve:
         admin = FormUser(serve.link("Admin"))
