@@ -316,3 +316,5 @@ def _revoke_access(change: Change, actor: audit_log.Actor) -> None:
         for grant in Grant.objects.filter(cluster=name):
             if grantee := grant.user or grant.group:
                 users.revoke(grantee, grant.permission, grant.prefix, name, actor)
+    elif isinstance(change, Submission) and change.connection.scheme and change.password:
+        access_links.revoke_invites(name, actor)  # The previous password may have been wrong, and have read less.

@@ -296,6 +296,24 @@ def test_no_change_restarts_a_bridge_during_a_job(serve: Command, admin: FormUse
     assert admin.submit("remove", "busy") == "ok"
 
 
+def test_new_password_revokes_invite_links_and_keeps_the_history(serve: Command, admin: FormUser, hosts: str) -> None:
+    fields = {"title": "typo", "zookeeper": hosts, "scheme": "digest", "user": "ann"}
+    assert admin.submit("save", **fields, password=PASSWORD.upper()) == "ok"
+    admin.wait_for_text("/api/znodes?path=/", "czxid")
+    with connected(hosts) as client:
+        client.create("/shade", b"dark")
+        admin.wait_for_text("/api/history?path=/shade", encode("dark"))
+        client.set("/shade", b"light")
+    viewer = FormUser(serve.create_link("viewer"))
+    assert admin.submit("save", "typo", **fields, password=PASSWORD, redacted="/typo") == "no-redacted-path"
+    assert admin.submit("save", "typo", **fields) == "ok"
+    assert viewer.fetch("/api/me").ok
+    assert admin.submit("save", "typo", **fields, password=PASSWORD) == "ok"
+    assert viewer.fetch("/api/me").status_code == 401
+    admin.wait_for_text("/api/history?path=/shade", encode("dark"))
+    assert admin.submit("remove", "typo") == "ok"
+
+
 def test_variables_of_the_alerts_guide_apply_to_the_form(tmp_path: Path, hosts: str, receiver: Receiver) -> None:
     with serving(tmp_path, ZOOSCOPE_WEBHOOK_URL=receiver.url, ZOOSCOPE_HEARTBEAT_URL=receiver.url) as serve:
         admin = FormUser(serve.link("Admin"))
