@@ -47,7 +47,7 @@ from dashboard.jobs.move import Move
 from dashboard.jobs.operation import PlanSummary, SubtreeOperation
 from dashboard.jobs.restore import Restore, UncertainAcls
 from dashboard.jobs.runner import JobWork
-from dashboard.jobs.sources import FileSource, HistorySource, LiveSource
+from dashboard.jobs.sources import FileSource, HistorySource, LiveSource, RemoteSource
 from dashboard.jobs.transfer import ExistingAcls, FallbackAcl, Transfer, TransferRules
 from dashboard.jobs.upload import DirectoryUpload, ZipSource
 from dashboard.live.access import AuthorizedHub, get_other_hubs, wait_for_binding
@@ -369,9 +369,10 @@ async def copy(request: ApiRequest, body: CopyRequest) -> JobResponse:
     def create_work(context: JobContext) -> Transfer:
         # The job's own client is connected to the destination cluster.
         source_client = context.client if destination is None else BridgeClient(actions.get_hub(request))
+        source_class = LiveSource if destination is None else RemoteSource
         return Transfer(
             context,
-            LiveSource(source_client, body.path, is_partial=bool(cluster.hidden)),
+            source_class(source_client, body.path, is_partial=bool(cluster.hidden)),
             body.to,
             body.rules,
             "Copied",

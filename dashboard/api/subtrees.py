@@ -27,11 +27,18 @@ from dashboard.core.errors import RequestError
 from dashboard.jobs import sources
 from dashboard.jobs.context import BridgeClient, format_uncopyable_acls, format_utc, format_znodes
 from dashboard.jobs.export_format import FORMAT_VERSION, ExportWriter, Header
-from dashboard.jobs.subtree import ZnodeItem, has_hidden_digests
+from dashboard.jobs.subtree import ZnodeItem, from_entry, has_hidden_digests, withhold_digests
 from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import AllowStale, ZnodePath
-from zkbridge.protocol.editing import MAX_DATA_BYTES, UNKNOWN_ACL, CountSubtree, ReadSubtreePage, SubtreeCount
+from zkbridge.protocol.editing import (
+    HIDDEN_DIGEST_SUFFIX,
+    MAX_DATA_BYTES,
+    UNKNOWN_ACL,
+    CountSubtree,
+    ReadSubtreePage,
+    SubtreeCount,
+)
 from zkbridge.protocol.history import ChangeId
 from zkbridge.protocol.status import Status
 
@@ -56,6 +63,8 @@ class HiddenAcls(Struct):
     # The number of ACLs that Zooscope could not restore, because the server hides their password digests.
     hidden: int
     truncated: bool
+    # The number of ACLs in which an export hides Zooscope's own digest, because you may not export the root.
+    withheld: int = 0
 
 
 @router.get("/subtree/acls", summary="Count ACLs with hidden password digests")
@@ -68,7 +77,10 @@ async def count_hidden_acls(request: ApiRequest, path: ZnodePath) -> HiddenAcls:
             raise
         return HiddenAcls(0, truncated=True)
     hidden = sum(has_hidden_digests(entry.acl or []) for entry in page.entries)
-    return HiddenAcls(hidden, truncated=page.next != "")
+    prefixes = await BridgeClient(actions.get_hub(request)).list_withheld_digests()
+    items = (from_entry(entry, path) for entry in page.entries)
+    withheld = sum(withhold_digests(item, prefixes, HIDDEN_DIGEST_SUFFIX) != item for item in items)
+    return HiddenAcls(hidden, truncated=page.next != "", withheld=withheld)
 
 
 @router.get("/export", summary="Export a subtree", response=File(NDJSON))
@@ -230,7 +242,7 @@ async def _build_export_response(
         header = replace(header, stale_since=format_utc(stale_since))
         extension = "-stale.ndjson"
     return StreamingHttpResponse(
-        _stream_export(subtree.pages, header, entry),
+        _stream_export(BridgeClient(actions.get_hub(request)), subtree.pages, header, entry),
         content_type=NDJSON,
         headers={
             "Content-Disposition": content_disposition_header(True, build_filename(cluster.name, path, now, extension)),
@@ -250,7 +262,7 @@ def build_filename(cluster: str, path: str, exported_at: datetime, extension: st
 
 
 async def _stream_export(
-    pages: AsyncIterator[list[ZnodeItem]], header: Header, entry: AuditEntry
+    client: BridgeClient, pages: AsyncIterator[list[ZnodeItem]], header: Header, entry: AuditEntry
 ) -> AsyncIterator[bytes]:
     """Stream the export file. An interrupted download lacks the trailer, so an import can detect the truncation."""
     writer = ExportWriter()
@@ -259,8 +271,9 @@ async def _stream_export(
     excluded_acl = list(UNKNOWN_ACL) if header.stale_since else None
     async with actions.audit_download(entry, lambda: _format_summary(writer, header)):
         yield writer.encode_header(header)
-        async for items in pages:
-            if items:
+        async for page in pages:
+            withheld = await client.list_withheld_digests()
+            if items := [withhold_digests(item, withheld, HIDDEN_DIGEST_SUFFIX) for item in page]:
                 yield writer.encode_znodes(items if header.acl else [replace(item, acl=excluded_acl) for item in items])
         yield writer.encode_trailer()
 
@@ -269,7 +282,8 @@ def _format_summary(writer: ExportWriter, header: Header) -> str:
     unreadable_note = f"; {writer.omitted_count:,} unreadable" if writer.omitted_count else ""
     summary = f"Exported {format_znodes(writer.znodes)}{unreadable_note}."
     if writer.hidden_acls:
-        summary += f" {format_uncopyable_acls(writer.hidden_acls, sources.LiveSource.hidden_acl_reason)}"
+        reason = f"{sources.LiveSource.hidden_acl_reason}, or are its own and need subtree.export on /"
+        summary += f" {format_uncopyable_acls(writer.hidden_acls, reason)}"
     if writer.missing_acls:
         summary += f" The ACL of {format_znodes(writer.missing_acls)} is missing."
     if header.stale_since:

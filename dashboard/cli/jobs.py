@@ -431,6 +431,8 @@ def download_export(source: Znode, target: Path, **query: object) -> Json:
         ]
         for gap in gaps:
             note(gap)
+        if "hidden_acls" in trailer:
+            note("Digests are hidden where Zooscope lacks ADMIN. Its own is hidden unless you may export /.")
         if gaps and target.exists():
             raise click.ClickException(f"The export is incomplete, so {target} was kept. Export to a new file instead.")
         os.replace(file.name, target)

@@ -49,3 +49,12 @@ def get_url_prefix(name: str) -> str:
 def url_prefixes(request: HttpRequest) -> dict[str, str]:
     """Add the URL prefixes of the site (``home``) and of the request's cluster (``root``) to template contexts."""
     return {"home": settings.PREFIX, "root": request.META.get("SCRIPT_NAME", "")}
+
+
+def list_own_digest_prefixes() -> tuple[str, ...]:
+    """Return how the IDs of Zooscope's own ``digest`` entries begin. If a user is unknown, all IDs match.
+
+    This covers all clusters, because several can lead to one ensemble. It also covers earlier passwords.
+    """
+    principals = (line.partition(":") for binding in bindings.values() for line in binding.credentials.split("\n"))
+    return tuple(user and f"{user}:" for scheme, _, user in principals if scheme == "digest")

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 import msgspec
 
+from dashboard.core.clusters import list_own_digest_prefixes
 from dashboard.jobs import subtree
 from dashboard.jobs.plan import PlanStorage
 from dashboard.jobs.subtree import ZnodeItem, has_parent
@@ -129,6 +130,14 @@ class BridgeClient:
     async def can_export(self, path: str) -> bool:
         return await self._hub.can_export(path)
 
+    async def list_withheld_digests(self) -> tuple[str, ...]:
+        """Return the prefixes of the IDs that the user may not take out of the cluster, even from their own subtree.
+
+        Any writer can put Zooscope's digest there, with the ``auth`` scheme. Call this after a read, because a bridge
+        reports its user when it connects.
+        """
+        return () if await self.can_export("/") else list_own_digest_prefixes()
+
     async def iterate_pages(
         self,
         path: str,
@@ -206,11 +215,11 @@ class BridgeClient:
             request = ReadDiff(path, since, until, after)
             page = await self._read(calls.HISTORY_DIFF, request)
             changes = [pair for pair in page.pairs if path != "/" or not is_system_path(pair.path)]
-            mask_digests = not await self._hub.can_export(path)
+            withheld = await self.list_withheld_digests() if await self.can_export(path) else ("",)  # Any ID.
             item_pairs = [
                 (
-                    subtree.from_entry(pair.before, path, mask_digests=mask_digests) if pair.before else None,
-                    subtree.from_entry(pair.after, path, mask_digests=mask_digests) if pair.after else None,
+                    subtree.withhold_digests(subtree.from_entry(pair.before, path), withheld) if pair.before else None,
+                    subtree.withhold_digests(subtree.from_entry(pair.after, path), withheld) if pair.after else None,
                 )
                 for pair in changes
             ]

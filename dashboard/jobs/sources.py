@@ -18,7 +18,7 @@ from msgspec.structs import replace
 from dashboard.jobs import other_formats
 from dashboard.jobs.context import BridgeClient, JobFailedError
 from dashboard.jobs.export_format import MAX_LINE_BYTES, ExportReader, InvalidExportError
-from dashboard.jobs.subtree import ZnodeItem, join_path
+from dashboard.jobs.subtree import ZnodeItem, join_path, withhold_digests
 from zkbridge.protocol.base import ErrorInfo
 
 # A file is parsed in a thread, in batches of this many znodes or about this many bytes.
@@ -77,6 +77,16 @@ class LiveSource:
 
     def close(self) -> None:
         pass
+
+
+class RemoteSource(LiveSource):
+    """The source of a copy to another cluster, where the user may be able to read every digest."""
+
+    async def items(self) -> AsyncIterator[ZnodeItem]:
+        async for items, _ in self.client.iterate_pages(self.path):
+            withheld = await self.client.list_withheld_digests()
+            for item in items:
+                yield withhold_digests(item, withheld)
 
 
 class HistorySource:

@@ -7,7 +7,7 @@ from typing import Literal, Protocol, TypeVar
 
 import msgspec
 
-from dashboard.core.acl import is_masked, mask_digest
+from dashboard.core.acl import MASK, is_masked, mask_digest
 from zkbridge.protocol.editing import HIDDEN_DIGEST_SUFFIX, UNKNOWN_ACL, AclEntry, Revision, SubtreeEntry
 from zkbridge.protocol.znodes import MissingDataReason, ZnodeKind
 
@@ -142,6 +142,19 @@ def is_unknown_acl(acl: Sequence[AclEntry] | None) -> bool:
 def has_hidden_digests(acl: Sequence[AclEntry]) -> bool:
     """Return whether the servers replaced digests with "x", as they do for sessions without the ADMIN permission."""
     return any(ace.scheme == "digest" and ace.id.endswith(HIDDEN_DIGEST_SUFFIX) for ace in acl)
+
+
+def withhold_digests(item: ZnodeItem, prefixes: tuple[str, ...], suffix: str = f":{MASK}") -> ZnodeItem:
+    """Put ``suffix`` in place of the digest in each ID that begins with one of ``prefixes``."""
+    if not prefixes or not item.acl or is_unknown_acl(item.acl):
+        return item
+    acl = [
+        AclEntry(ace.scheme, ace.id.partition(":")[0] + suffix, ace.perms)
+        if ace.scheme == "digest" and ace.id.startswith(prefixes)
+        else ace
+        for ace in item.acl
+    ]
+    return msgspec.structs.replace(item, acl=acl)
 
 
 def has_masked_digests(acl: Sequence[AclEntry]) -> bool:

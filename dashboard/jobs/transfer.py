@@ -781,7 +781,11 @@ class Transfer(SubtreeOperation):
             reason = "Zooscope cannot fully read it" if is_hidden else permission_reason
             message = f"{format_znodes(count)} cannot inherit the parent's ACL, because {reason}."
             return ErrorInfo(code, message, NO_INHERITANCE_HINT)
-        reason = self._source.hidden_acl_reason if is_hidden else f"{permission_reason} at the source"
+        reason = (
+            self._source.hidden_acl_reason
+            if is_hidden
+            else f"{permission_reason} at the source (on / for Zooscope's own, between clusters)"
+        )
         return ErrorInfo(code, format_uncopyable_acls(count, reason), FALLBACK_ACL_HINT)
 
     def _format_planned_counts(self) -> str:

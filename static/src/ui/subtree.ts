@@ -205,11 +205,12 @@ export class HiddenAclCheck {
       args: getPaths,
       task: async (paths) => {
         // `hidden` counts the znodes with such ACLs. The request for one subtree stops after 2,000 znodes.
-        const result = { hidden: 0, isComplete: true };
+        const result = { hidden: 0, withheld: 0, isComplete: true };
         for (const path of paths) {
           if (!host.isConnected) return { ...result, isComplete: false };
           const { ok, value } = await host.services.api.request("GET", "/api/subtree/acls", { query: { path } });
           result.hidden += ok ? value.hidden : 0;
+          result.withheld += ok ? (value.withheld ?? 0) : 0;
           result.isComplete &&= ok && !value.truncated;
         }
         return result;
@@ -219,6 +220,14 @@ export class HiddenAclCheck {
 
   get isRunning(): boolean {
     return this.task.status === TaskStatus.PENDING;
+  }
+
+  /** Also warns about what only an export lacks. */
+  renderForExport(): TemplateResult {
+    const warning =
+      "An export hides Zooscope’s own password digest, because you may not export /. " +
+      "The ACLs that contain it cannot be restored from the file.";
+    return html`${this.render()} ${this.task.value?.withheld ? note("unknown", warning) : nothing}`;
   }
 
   render(): TemplateResult | typeof nothing {

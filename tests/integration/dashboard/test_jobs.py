@@ -134,7 +134,7 @@ def test_import_reports_acl_that_cannot_be_restored(api: ApiClient, client: Kazo
         "/app/secret", b"2", acl=[*BOB_ONLY_ACL, ACL(Permissions.READ | Permissions.WRITE, Id("world", "anyone"))]
     )
     wait_for_mirror(api, "/app", 2)
-    assert api.get("/api/subtree/acls", path="/app") == {"hidden": 1, "truncated": False}
+    assert api.get("/api/subtree/acls", path="/app") == {"hidden": 1, "truncated": False, "withheld": 0}
     file = tmp_path / "export"
     api.download("/app", file)
     assert json.loads(file.read_bytes().splitlines()[-1])["hidden_acls"] == 1

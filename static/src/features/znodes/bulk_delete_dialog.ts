@@ -123,7 +123,7 @@ export class BulkDeleteDialog extends Dialog {
     });
     return this.form.render(
       html`<h2 id="dialog-title">${this.heading}?</h2>
-        ${renderWriteWarning(this.view, ...leaves)} ${this.counter.render()} ${this.hiddenAcls.render()}
+        ${renderWriteWarning(this.view, ...leaves)} ${this.counter.render()} ${this.hiddenAcls.renderForExport()}
         ${this.backup.render()}
         <p>${subtreeCount < this.paths.length ? LEAF_RULE : nothing} ${subtreeCount > 0 ? SUBTREE_RULE : nothing}</p>
         ${this.batch.renderSteps((path) => describeSize(this.counter.get(path)))}

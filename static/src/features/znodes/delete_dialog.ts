@@ -56,7 +56,7 @@ export class RecursiveDeleteDialog extends Dialog {
       this.confirmation = text;
     };
     return this.form.render(
-      html`${pathHeading("Delete", path, " recursively?")} ${this.counter.render()} ${this.hiddenAcls.render()}
+      html`${pathHeading("Delete", path, " recursively?")} ${this.counter.render()} ${this.hiddenAcls.renderForExport()}
       ${
         dryRun
           ? html`<details>

@@ -39,3 +39,10 @@ it("renders a hostile path as text in every job form", async () => {
     expect(page.texts("img, script")).toEqual([]);
   }
 });
+
+it("says that an export hides Zooscope's own digest", async () => {
+  const acls = { hidden: 0, withheld: 1, truncated: false };
+  const page = await OperatorPage.create(subtreeCount, respond("/api/subtree/acls", acls));
+  await page.open(new ExportDialog(["/app"]));
+  expect(page.text()).toContain("own password digest");
+});

@@ -3,14 +3,20 @@
 from __future__ import annotations
 
 import contextlib
+import json
+import time
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
+import requests
 from kazoo.client import KazooClient
 from kazoo.security import make_acl
 
-from tests.support.cli import Client, Command, serving
-from tests.support.ensemble import BOB_CREDENTIALS, RunningEnsemble
+from dashboard.cli.api import find_connection
+from tests.support.cli import Client, Command, manage, serving
+from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
@@ -55,3 +61,36 @@ def test_newline_in_an_id_forges_no_line(cli: Client, zk: KazooClient) -> None:
     zk.create("/forged", acl=[make_acl("world", "anyone", all=True), make_acl("digest", "a\n+b:c", read=True)])
     lines = cli.text("acl set /forged world:anyone:ra --dry-run").splitlines()
     assert lines[1:] == ["-world:anyone:cdrwa,digest:a\\x0a+b:•••:r", "+world:anyone:ra"]
+
+
+def test_own_digest_needs_the_export_permission_on_the_root(cli: Client, zk: KazooClient, tmp_path: Path) -> None:
+    zk.create("/mine", acl=[make_acl("world", "anyone", all=True), make_acl("digest", "ann:hers", read=True)])
+    manage(
+        cli.home, "users", "add", "ann", "--role", "viewer", "--password-file", "/dev/stdin", stdin="a long passphrase"
+    )
+    scopes = ("write", "subtree.export", "subtree.copy")
+    for scope in scopes:
+        manage(cli.home, "users", "grant", "ann", scope, "--path", "/mine")
+    token = manage(cli.home, "users", "token", "ann", *(f"--scope={scope}" for scope in scopes)).strip()
+    ann = Client(cli.home, ZOOSCOPE_TOKEN=token, ZOOSCOPE_URL=find_connection(cli.environment).url)
+    since_ms = round(time.time() * 1000)
+    ann.text("create /mine/a --acl auth::cdrwa")
+    ann.text("cp /mine/a /mine/b --yes")
+
+    def export(client: Client, options: str) -> str:
+        file = tmp_path / "mine.ndjson"
+        file.unlink(missing_ok=True)
+        client.text(f"cp /mine file:{file} {options}")
+        return file.read_text()
+
+    digest = BOB_ONLY_ACL[0].id.id
+    wait_for("the history has the ACLs", lambda: export(cli, "--at 0s").count(digest) == 2)
+    for options in ("", "--at 0s"):
+        text = export(ann, options)
+        assert digest not in text
+        assert "ann:hers" in text
+        assert json.loads(text.splitlines()[-1])["hidden_acls"] == 2
+    url = f"{ann.environment['ZOOSCOPE_URL']}/api/history/diff?path=/mine&from={since_ms}&to={time.time() * 1000:.0f}"
+    diff = requests.get(url, headers={"Authorization": f"Bearer {token}"}, timeout=TIMEOUT_SECONDS).text
+    assert '"bob:' in diff
+    assert digest not in diff

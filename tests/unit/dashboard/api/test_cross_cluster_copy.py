@@ -14,6 +14,7 @@ from dashboard.accounts import users
 from dashboard.accounts.models import Grant
 from dashboard.accounts.viewers import VIEWERS
 from dashboard.audit.models import AuditEntry
+from dashboard.core.clusters import bindings
 from dashboard.jobs import runner, store
 from dashboard.jobs.models import Job
 from tests.support.results import nonzero_counts
@@ -22,6 +23,7 @@ from tests.unit.dashboard.jobs.fake_tree import FakeTree
 from tests.unit.dashboard.support import DEFAULT_CLUSTER, SignedInUser, problem
 from zkbridge.common.clusters import Cluster
 from zkbridge.protocol.editing import AclEntry
+from zkbridge.protocol.frames import Binding
 
 DESTINATION = Cluster("there", "zk", allow_changes=True)
 READ_ONLY = Cluster("locked", "zk")
@@ -200,3 +202,17 @@ async def test_auditor_does_not_get_the_report_of_a_job_in_another_cluster(opera
     await Job.objects.aupdate(user="someone-else")
     await Grant.objects.acreate(user=await User.objects.aget(username="operator"), permission="audit.read", prefix="/")
     assert "report" not in (await operator.browser.get(f"/api/jobs/{job['id']}")).json()["job"]
+
+
+async def test_own_digest_leaves_its_cluster_only_with_the_export_permission_on_the_root(
+    operator: SignedInUser, hub: FakeTree, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setitem(bindings, DEFAULT_CLUSTER, Binding("zk", "digest:own"))
+    await sync_to_async(users.set_role)("operator", "viewer", "a test")
+    viewers = await Group.objects.aget(name=VIEWERS)
+    await Grant.objects.acreate(group=viewers, permission="subtree.copy", prefix="/a", cluster="there")
+    hub.nodes["/a/d"].acl = [AclEntry("digest", "own:digest", "r")]
+    for prefix, withheld, state in (("/a", 1, "failed"), ("/", 0, "done")):
+        await Grant.objects.acreate(group=viewers, permission="subtree.export", prefix=prefix, cluster=DEFAULT_CLUSTER)
+        assert (await operator.browser.get("/api/subtree/acls?path=/a")).json()["withheld"] == withheld
+        assert (await apply_job(operator, "/api/jobs/copy", COPY))["state"] == state
