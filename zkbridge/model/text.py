@@ -13,9 +13,43 @@ _RANDOM_PREFIX = re.compile(r"^(_c_[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F
 
 _MAX_LISTED_NAME_CHARS = 60
 
+_MAX_SEARCHED_CHARS = 1_000
+# Passwords often contain an unescaped "@" or "/", so these patterns reach to the last "@" before the next URL.
+_USERINFO_IN_SENTENCE = re.compile(r"://(?![^:@/]*/)(?:(?!://)\S){0,1000}@")
+_USERINFO = re.compile(
+    r"(?<=://)(?:[^/:]*:(?!//)(?:(?!://).)*|[^/\s]*)@"
+    r"|(?<=%2F%2F)(?:(?!%2F).)*(?:%40|@)"  # In a znode's name, a URL is percent-encoded.
+    r"|^[^\s:/%]*:(?!%2F%2F)(?:(?!//)\S)*@",  # user:password@host
+    re.IGNORECASE | re.DOTALL,
+)
+# A colon that no port follows, in a URL whose "@" may have been cut off.
+_UNFINISHED_USERINFO = re.compile(r"(?<=://)[^/:\[]*:(?!\d{1,5}(?:[/,;?\s]|$)).*", re.DOTALL)
+_SECRET_PARAMETER = re.compile(
+    r"""((?:pass(?:w(?:or)?d)?|pwd|secret|token|(?:api|access|secret)[_-]?key)(?:=|%3D))(?:'[^']*'|"[^"]*"|[^&;\s]+)""",
+    re.IGNORECASE,
+)
+
+
+def remove_credentials(name: str, *, is_truncated: bool = False) -> str:
+    """Return the start of a name, without a URL's user and password, or the value of a parameter like ``password``.
+
+    Call this before the name is shortened or split, which can make them unrecognizable.
+    """
+    text = name[:_MAX_SEARCHED_CHARS]
+    if "=" in text or "%" in text:
+        text = _SECRET_PARAMETER.sub(r"\1…", text)
+    if "@" in text or "%40" in text:
+        text = _USERINFO.sub("", text)
+    is_shortened = is_truncated or len(name) > _MAX_SEARCHED_CHARS or "…" in text
+    return _UNFINISHED_USERINFO.sub("…", text) if is_shortened else text
+
 
 def sanitize_name(name: str, max_length: int = MAX_NAME_CHARS) -> str:
-    """Make an untrusted name safe to display by escaping invisible characters and limiting its length."""
+    """Make an untrusted name safe to display by escaping invisible characters and limiting its length.
+
+    It also loses the user and the password of any URL.
+    """
+    name = _USERINFO_IN_SENTENCE.sub("://", name) if "@" in name else name
     return abbreviate(escape_invisible(abbreviate(name, 2 * max_length)), max_length)
 
 

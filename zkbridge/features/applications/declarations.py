@@ -24,6 +24,7 @@ from zkbridge.features.applications.roles import MIN_CONTEST_MS, Role
 from zkbridge.features.applications.tables import Row, Table
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.hidden import NO_FILTER, PathFilter
+from zkbridge.model.text import remove_credentials
 from zkbridge.model.znode import Znode, join, name_of, parent_of
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.groups import ApplicationProblem, GroupKind, WriteWarning
@@ -268,12 +269,15 @@ class ZnodeView:
 
     @property
     def text(self) -> str:
-        """The first 200 characters of the data. Empty if the data is JSON or is not a single line of text."""
+        """The first 200 characters of the data, without credentials. Empty for JSON, and unless it is one line."""
+        prefix = self.data_prefix[:800]
         try:
-            text = self.data_prefix[:800].decode().strip()
+            text = prefix.decode().strip()
         except UnicodeDecodeError:
             return ""
-        return text[:200] if text.isprintable() and text[:1] not in ("{", "[") else ""
+        if not text.isprintable() or text[:1] in ("{", "["):
+            return ""
+        return remove_credentials(text, is_truncated=len(prefix) < self.znode.data_length)[:200]
 
     @property
     def data(self) -> bytes:

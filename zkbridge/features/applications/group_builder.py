@@ -26,7 +26,7 @@ from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.clock_steps import shift_values
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import format_hex
-from zkbridge.model.text import capitalize_name, format_count, format_list, sanitize_name
+from zkbridge.model.text import capitalize_name, format_count, format_list, remove_credentials, sanitize_name
 from zkbridge.model.znode import name_of, parent_of
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.groups import (
@@ -167,7 +167,7 @@ class GroupBuilder:
         has_all_members = self._check_access(path, declaration, members, context)
         if is_counting or (status.needs_all_members and not has_all_members):
             status = status._replace(message="", problems=(), expected_members=())
-        absent = {*status.expected_members} - {member.label for member in members}
+        absent = {*map(remove_credentials, status.expected_members)} - {member.label for member in members}
         if declaration.is_nested:  # A session can own several znodes in the application.
             by_session: dict[str, Member] = {}
             for member in members:

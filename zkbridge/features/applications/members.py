@@ -13,7 +13,7 @@ from zkbridge.features.applications.declarations import (
     ZnodeView,
 )
 from zkbridge.model.observations import format_hex, parse_hex
-from zkbridge.model.text import sanitize_name
+from zkbridge.model.text import remove_credentials, sanitize_name
 from zkbridge.protocol.groups import (
     Group,
     Member,
@@ -87,5 +87,5 @@ def make_member(view: ZnodeView, name: str, declaration: Declaration, notes: Map
     number = get_sequence_number(view.name) if declaration.is_sequential else None
     default_name = "" if declaration.is_sequential or declaration.has_fixed_name(view) else view.name
     # JSON can contain lone surrogates, which cannot be encoded as UTF-8.
-    label = (name or default_name)[:_MAX_LABEL_CHARS].encode(errors="replace").decode()
+    label = remove_credentials(name or default_name)[:_MAX_LABEL_CHARS].encode(errors="replace").decode()
     return Member(view.path, session, number, label, is_reader, sanitize_name(notes.get(view.path, "")))

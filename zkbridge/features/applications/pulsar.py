@@ -6,7 +6,7 @@ Their elections are implemented by Pulsar's class LeaderElectionService and Book
 from __future__ import annotations
 
 from zkbridge.features.applications.declarations import SEQUENCE, ApplicationStatus, Declaration, ZnodeView, find_oldest
-from zkbridge.model.text import format_count, format_list
+from zkbridge.model.text import format_count, format_list, remove_credentials
 from zkbridge.protocol.groups import ApplicationProblem
 
 
@@ -27,7 +27,7 @@ def _read_pulsar(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus
 def _leader_name(leader: ZnodeView) -> str:
     """Return the leader's broker ID. Older Pulsar versions store no ID, so fall back to the service URL's address."""
     broker = leader.json
-    return str(broker.get("brokerId") or broker.get("serviceUrl") or "").rpartition("://")[2]
+    return remove_credentials(str(broker.get("brokerId") or broker.get("serviceUrl") or "")).rpartition("://")[2]
 
 
 PULSAR = Declaration(

@@ -56,7 +56,7 @@ _URL_AUTHORITY = re.compile(r"(?::|%3A)%2F%2F(.*?)(?:%2F|%3F|\?|\Z)", re.IGNOREC
 
 def _address(url: ZnodeView) -> str:
     match = _URL_AUTHORITY.search(url.name[:_MAX_ADDRESS_CHARS])
-    return unquote(match[1]) if match else ""
+    return unquote(match[1]).rpartition("@")[2] if match else ""
 
 
 def _read_dubbo(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus:

@@ -10,6 +10,7 @@ from tests.support.simulated_cluster import SimulatedCluster
 from tests.unit.zkbridge.features.events.support import read_events
 from zkbridge.features.applications.brief_locks import LOCK_WAIT_MS
 from zkbridge.features.applications.names import MAX_NAMES, ClientNames
+from zkbridge.model.text import remove_credentials
 from zkbridge.protocol.groups import Group, GroupKind, Member
 
 
@@ -67,3 +68,34 @@ def test_names_of_live_sessions_are_not_evicted() -> None:
     for number in range(2, 2 * MAX_NAMES):
         names.update(GROUPS[1], [Member("/jobs/m", f"{number:#x}", label="x")])
     assert (names.get("0x1"), names.get("0x2")) == ("pg1", "")
+
+
+@pytest.mark.parametrize(
+    ("value", "name"),
+    [
+        ("redis://u:CANARY@host", "redis://host"),
+        ("redis://:a@b/c CANARY#@[::1]:6379/0", "redis://[::1]:6379/0"),
+        ("https://CANARY@a,https://u:CANARY@b", "https://a,https://b"),
+        ("u:CANARY@tcp(host:3306)/db", "tcp(host:3306)/db"),
+        ("jdbc:mysql://host:1/db?password=a@CANARY&ssl=1", "jdbc:mysql://host:1/db?password=…&ssl=1"),
+        ("redis%3A%2F%2Fu%3ACANARY%40host", "redis%3A%2F%2Fhost"),
+        pytest.param(f"redis://u:{'CANARY' * 50}@host", "redis://host", id="long"),
+        pytest.param(f"redis://u:{'CANARY' * 500}@host", "redis://…", id="truncated"),
+    ],
+)
+@pytest.mark.parametrize("path", ["/election/c_0000000000", f"/locks/{'a' * 32}__lock__0000000000"])
+def test_credentials_are_removed_from_names(path: str, value: str, name: str) -> None:
+    cluster = SimulatedCluster(lab=False)
+    cluster.put(path, value.encode(), owner=1)
+    cluster.advance(LOCK_WAIT_MS).probe()
+    assert [item.name for item in cluster.value("sessions").sessions.values()] == [name]
+    shown = [cluster.value(topic) for topic in ("groups", "diagram")]
+    cluster.advance(10_000).delete(path)
+    cluster.advance(60_000)
+    shown += [cluster.value(topic) for topic in ("groups", "sessions", "health", "events")]
+    assert "CANARY" not in repr(shown)
+
+
+@pytest.mark.parametrize("name", ["4711@host", "rabbit@host:5672", "http://host/@ann", "[::1]:80", "id=7"])
+def test_name_without_credentials_is_unchanged(name: str) -> None:
+    assert remove_credentials(name) == name
