@@ -9,10 +9,10 @@ import { random as createRandom, type Random } from "../tree/random";
 const ROUND_COUNT = 400;
 
 const YAML_SCALARS = [
-  ...`0644 012389 12e4567 0o17 0x1F +1 1_000 1.10 .5 .NaN 1:30 2001-12-14 yes No ~ Null TRUE '1' "0644" é`.split(" "),
-  ...["", "a  b", "'a  b'", "!!str 1", "!!int 0644", "[010,  on]", "{a: 1e3,  b: }", "1   # why", '"\\u00e9"'],
-  ...["|\n a\n   b", "|+\n a\n", ">\n a\n b\n\n c", ">-\n a\n   b", "a\n b", '"a\n\n b"', "'a\n b'"],
-];
+  `0644 012389 12e4567 0o17 0x1F +1 1_000 1.10 .5 .NaN 1:30 2001-12-14 yes No ~ Null TRUE '1' "0644" é`.split(" "),
+  ["", "a  b", "'a  b'", "!!str 1", "!!int 0644", "[010,  on]", "{a: 1e3,  b: }", "1   # why", '"\\u00e9"'],
+  ["|\n a\n   b", "|+\n a\n", ">\n a\n b\n\n c", ">-\n a\n   b", "a\n b", '"a\n\n b"', "'a\n b'"],
+].flat();
 const JSON_SCALARS = ["1.10", "-0", "1E400", "12345678901234567890", "null", '"a, \\" {b}\\\\"', '"\u00a0\u2028"'];
 
 const format = async (text: string, syntax: Syntax) => (await formatText(text, syntax, {} as ApiClient)).text;
