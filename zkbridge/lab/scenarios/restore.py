@@ -59,7 +59,7 @@ def find_blocking_problem(driver: LabDriver) -> str:
     down = [server.id for server in ensemble.servers.values() if not _is_serving(server)]
     if down:
         return f"Server {' and '.join(down)} is not serving requests. Start it, or heal everything."
-    unready = [node.name for node in driver.nodes("unresponsive", "paused", "starting")]
+    unready = [node.name for node in (*driver.nodes("unresponsive", "paused", "starting"), *_joining_nodes(driver))]
     if unready:
         return f"Not ready: {', '.join(unready[:3])}. Wait for starting nodes, and resume or stop the others."
     if SCENARIO_ROOT.strip("/") in driver.children("/").order:
@@ -89,6 +89,18 @@ async def _call_ignoring_refusal(driver: LabDriver, method: str, /, **params: An
 def _lab_nodes(driver: LabDriver, *states: str, group: Path = CHAIN.election) -> list[Node]:
     """Return the lab's own nodes in ``states``. Other clients are excluded, because the reset cannot control them."""
     return [node for node in driver.nodes(*states, group=group) if node.lab.is_managed]
+
+
+def _joining_nodes(driver: LabDriver) -> list[Node]:
+    """Return the lab's candidates that have not taken up their role yet.
+
+    A node is alive as soon as its candidate exists. Only then does it set its watch and register as a worker, after
+    which the leader announces itself to it, provided that the leader is one of the lab's nodes.
+    """
+    candidates = [node for node in _lab_nodes(driver, "alive") if node.position is not None]
+    is_leader_announced = any(node.is_leader for node in candidates)
+    workers = [node for node in candidates if node.lab.elected_at is None]
+    return [node for node in workers if not node.watches or (is_leader_announced and not node.lab.known_leader)]
 
 
 async def _heal_faults(driver: LabDriver, initial_state: LabState) -> None:
@@ -178,7 +190,7 @@ async def _restore_nodes(driver: LabDriver, initial_state: LabState) -> None:
         ):
             return
         if has_scaled and driver.now > deadline:
-            raise ScenarioError("Fewer nodes are running than before, or a dead node's session has not expired.")
+            raise ScenarioError("Fewer nodes are ready than before, or a dead node's session has not expired.")
         await _scale_nodes(driver, initial_state.nodes, stopped)
         await _scale_nodes(driver, initial_state.herd, stopped, HERD.election, variant=HERD.name)
         has_scaled = True
@@ -201,7 +213,7 @@ async def _scale_nodes(
 
 
 def _is_chain_stable(driver: LabDriver) -> bool:
-    if _lab_nodes(driver, "unresponsive", "starting", "paused"):
+    if _lab_nodes(driver, "unresponsive", "starting", "paused") or _joining_nodes(driver):
         return False
     # A node whose session has expired counts as dead even if its process is still running.
     return not any(node.lab.pid for node in _lab_nodes(driver, "dead"))

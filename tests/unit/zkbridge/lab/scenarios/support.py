@@ -42,6 +42,9 @@ class FakeLab:
         # The number of nodes in the election that demonstrates the herd effect.
         self.herd = 0
         self.foreign_sessions = 0
+        # The nodes whose candidate exists, but which have not reported a watch or a leader yet.
+        self.without_watch: set[str] = set()
+        self.without_leader: set[str] = set()
         self.znodes: set[str] = set()
         self.faults: dict[str, Fault] = {}
         self.state = "live"
@@ -73,7 +76,14 @@ class FakeLab:
                         0.0,
                         position=slot + 1,
                         is_leader=not slot,
-                        lab=LabNode(not name.startswith("0x"), pid=slot + 1, actions=["stop", "kill", "pause"]),
+                        watches=[names[slot - 1]] if slot and name not in self.without_watch else [],
+                        lab=LabNode(
+                            not name.startswith("0x"),
+                            pid=slot + 1,
+                            actions=["stop", "kill", "pause"],
+                            elected_at=None if slot else self.now,
+                            known_leader="" if name in self.without_leader else names[0],
+                        ),
                     )
                     for slot, name in enumerate(names)
                 }

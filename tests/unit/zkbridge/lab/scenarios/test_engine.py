@@ -46,6 +46,24 @@ async def test_passing_run_publishes_its_progress_and_resets_the_lab() -> None:
     assert [(finished.name, finished.state) for finished in harness.published[-1].past] == [("one", "passed")]
 
 
+@pytest.mark.parametrize("stage", ["without_watch", "without_leader"])
+async def test_reset_waits_until_a_new_node_has_taken_up_its_role(stage: str) -> None:
+    harness = EngineHarness(break_lab)
+    await harness.run()
+    joining = getattr(harness.lab, stage)
+    joining.add("ceres")
+    asyncio.get_running_loop().call_later(10, joining.clear)
+    run = await harness.finish()
+    assert (run.state, joining) == ("passed", set())
+
+
+async def test_scenario_does_not_start_before_every_node_has_reported_its_watch() -> None:
+    harness = EngineHarness(break_lab)
+    harness.lab.without_watch.add("ceres")
+    with pytest.raises(CommandError, match="Not ready: ceres"):
+        await harness.run()
+
+
 @pytest.mark.parametrize(("stops", "numbers"), [(True, [1, 2]), (False, [1, 2, 1])])
 async def test_failed_check_fails_the_run(stops: bool, numbers: list[int]) -> None:
     async def fail_checks(script: Script) -> None:
