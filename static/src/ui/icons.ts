@@ -9,9 +9,6 @@ export const sprite = html`<svg class="sprite" aria-hidden="true">
     <symbol id="g-per" viewBox="0 0 16 16">
       <rect x="3" y="3" width="10" height="10" rx="1.5" fill="currentColor" />
     </symbol>
-    <symbol id="g-any" viewBox="0 0 16 16">
-      <rect x="3.8" y="3.8" width="8.4" height="8.4" rx="1" fill="none" stroke="currentColor" stroke-width="1.7" />
-    </symbol>
     <symbol id="g-eph" viewBox="0 0 16 16">
       <circle cx="8" cy="8" r="5.6" fill="none" stroke="currentColor" stroke-width="1.9" stroke-dasharray="3 1.4" />
     </symbol>
@@ -167,7 +164,8 @@ const GLYPHS = {
   ephemeral: "g-eph",
   container: "g-con",
   ttl: "g-ttl",
-  unknown: "g-any",
+  // Servers report containers and TTL znodes as persistent too. The Stat tab says so.
+  unknown: "g-per",
 } as const;
 
 /** Returns the ID of the symbol in `sprite` for a kind of znode. */

@@ -54,14 +54,6 @@ export class TreePanel extends AppComponent {
   }
 
   /**
-   * Whether the legend needs the entry "not ephemeral". Unless Zooscope streams the ensemble's transactions, it cannot
-   * distinguish persistent znodes from containers and TTL znodes. The demo lab omits this entry.
-   */
-  private get hasUnknownKinds(): boolean {
-    return !this.view.status?.lab && !this.view.status?.has_transaction_stream;
-  }
-
-  /**
    * Passes the view state to the tree, and skips the render unless one of the panel's own inputs has changed. On a
    * busy cluster, the view state changes many times per second.
    */
@@ -79,7 +71,6 @@ export class TreePanel extends AppComponent {
       services.znodeSelection.paths.join("\0"),
       this.playbackError,
       isOnDemand(view),
-      this.hasUnknownKinds,
     ];
     const hasChanged = inputs.some((input, index) => input !== this.renderedInputs[index]);
     this.renderedInputs = inputs;
@@ -164,7 +155,6 @@ export class TreePanel extends AppComponent {
     const usageLink = html`<button type="button" class="link" @click=${showUsage}>Storage usage</button>`;
     return html`<p class="tree-legend">
       <span>${glyph("persistent")}persistent</span>
-      ${this.hasUnknownKinds ? html`<span>${glyph("unknown")}not ephemeral</span>` : nothing}
       <span>${glyph("ephemeral")}ephemeral</span>
       <span>${glyph("persistent", { sequential: true })}sequential</span>
       <span>${glyph("container")}container</span>

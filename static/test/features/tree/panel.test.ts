@@ -1,6 +1,7 @@
 // Tests what the rows of the tree panel show, and when the panel renders them.
 // `page.advance(ms)` renders the panel while it advances the fake clock, by 300 ms by default.
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { status } from "../../../gallery/builders/status";
 import { TreeHarness } from "./harness";
 import { clickExpander, getRow, getRowNames } from "./panel_dom";
 
@@ -156,4 +157,15 @@ test("unsubscribes when the panel is removed", async () => {
   expect(subscribedTopics.size).toBeGreaterThan(0);
   page.unmount();
   expect([...subscribedTopics]).toEqual([]);
+});
+
+test("gives persistent znodes and those of an unknown kind one icon and one legend entry", async () => {
+  page.tree.add("/ordinary", { kind: "unknown" });
+  page.view = { ...page.view, status: status({ lab: false, has_transaction_stream: false }) };
+  await page.render();
+  await page.advance();
+  const getGlyph = (element: Element) => element.querySelector(".glyph use")?.getAttribute("href");
+  const entries = [...document.querySelectorAll(".tree-legend > span")];
+  const matches = entries.filter((entry) => getGlyph(entry) === getGlyph(getRow("/ordinary")));
+  expect(matches.map((entry) => entry.textContent)).toEqual(["persistent"]);
 });
