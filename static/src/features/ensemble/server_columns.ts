@@ -111,11 +111,18 @@ function getCountCell(count: number | undefined): ServerCell {
   return count === undefined ? UNKNOWN_CELL : { value: formatCount(count) };
 }
 
+/** The limit of the health check "replica-lag". Under load, healthy followers are often a few transactions behind. */
+const MAX_LAG_TRANSACTIONS = 1_000;
+
+export function isLagging({ lag = 0 }: Server): boolean {
+  return lag > MAX_LAG_TRANSACTIONS;
+}
+
 function getLagCell(server: Server): ServerCell {
   const secondLine = server.zxid ? formatZxid(server.zxid) : "";
   // The leader cannot lag, so it shows a dash. For any other server, a missing lag is unknown.
   if (server.lag === undefined) return { value: getServerState(server) === "leader" ? "–" : "", secondLine };
-  return { value: formatCount(server.lag), secondLine, isWarning: server.lag > 0 };
+  return { value: formatCount(server.lag), secondLine, isWarning: isLagging(server) };
 }
 
 function getLatencyCell(server: Server, { min_latency_ms: min, max_latency_ms: max }: ServerDetail): ServerCell {

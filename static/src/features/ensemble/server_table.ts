@@ -18,7 +18,7 @@ import type { Quorum, Server, ServerDetail, Servers } from "../../live/protocol"
 import type { ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
 import { renderMissingMetrics } from "../../ui/charts/missing_metrics";
-import { SERVER_COLUMNS, type ServerColumn } from "./server_columns";
+import { isLagging, SERVER_COLUMNS, type ServerColumn } from "./server_columns";
 import { renderLastSeen } from "./server_pane";
 import "./server_table.css";
 
@@ -165,7 +165,8 @@ function renderLag(server: Server): TemplateResult | string {
   // Lag is measured against the leader.
   if (getServerState(server) === "leader") return "";
   if (server.lag === undefined) return "lag unknown";
-  return server.lag > 0 ? html`<b class="server-lag-warning">lag ${formatCount(server.lag)}</b>` : "lag 0";
+  const text = `lag ${formatCount(server.lag)}`;
+  return isLagging(server) ? html`<b class="server-lag-warning">${text}</b>` : text;
 }
 
 /**

@@ -71,3 +71,12 @@ it("does not present the first observation as the start of a role", () => {
     formatRoleStart(buildServer({ since: NOW - 60_000 }), {}, NOW),
   );
 });
+
+it("highlights only a lag that the health check would report", () => {
+  const { getCell } = SERVER_COLUMNS.find(({ key }) => key === "lag")!;
+  expect([1, 1_000, 1_001].map((lag) => getCell(buildServer({ lag }), {}, NOW).isWarning)).toEqual([
+    false,
+    false,
+    true,
+  ]);
+});
