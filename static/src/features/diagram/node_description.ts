@@ -1,5 +1,6 @@
 // Describes a node in sentences: its role, what it waits for, what would happen next, and its own view of the election,
 // which can disagree with the tree. `node.position` is its rank among the candidates, starting at 1.
+import { escapeInvisible } from "../../format/names";
 import { formatOrdinal } from "../../format/numbers";
 import { formatCountdown, formatDuration, formatTimeOfDay } from "../../format/times";
 import {
@@ -24,13 +25,18 @@ function getNodeName(id: string, diagram: Diagram): string {
   return diagram.nodes[id]?.name ?? id;
 }
 
+/** Returns the application's word for its leader, such as "overseer". */
+function getLeaderTitle(diagram: Diagram): string {
+  return escapeInvisible(diagram.leader_title || "leader");
+}
+
 /** Returns a short label such as "leader" or "3rd in line". */
-export function formatNodeRole(node: Node): string {
+export function formatNodeRole(node: Node, diagram: Diagram): string {
   if (isPausedWithoutSession(node) || isRunningWithoutSession(node)) return "no session";
   // Only the lab knows whether the process still runs.
   if (node.state === "dead") return node.lab ? "down" : "left";
   if (node.state === "starting") return "starting";
-  if (node.is_leader) return "leader";
+  if (node.is_leader) return getLeaderTitle(diagram);
   if (node.position) return `${formatOrdinal(node.position)} in line`;
   return node.znode ? "member" : "not a candidate";
 }
@@ -64,19 +70,34 @@ function describeLeader(node: Node, diagram: Diagram): SentencePart[] {
   const isAlive = node.state === "alive";
   const isChosenBySequenceNumber = Boolean(node.position);
   // A leader that misses heartbeats keeps its znode, and therefore its role, until its session expires.
-  if (!isChosenBySequenceNumber) return [isAlive ? "It leads." : "According to the tree it still leads."];
-  const reason = isAlive ? "It leads, because its number is the lowest. " : "According to the tree it still leads. ";
+  const role = diagram.leader_title ? `It is the ${getLeaderTitle(diagram)}` : "It leads";
+  const cause = isChosenBySequenceNumber && !diagram.leader_title ? ", because its number is the lowest" : "";
+  const reason = isAlive ? `${role}${cause}. ` : "According to the tree it still leads. ";
   const successorId = diagram.successor;
+  if (!isChosenBySequenceNumber)
+    return successorId
+      ? [reason, linkTo(successorId, diagram), " is on standby."]
+      : [reason, "The tree does not show who would take over."];
   if (!successorId) return [reason, "It has no successor."];
   return [reason, isAlive ? "If it fails, " : "When its znode is deleted, ", linkTo(successorId, diagram), " leads."];
 }
 
-/** Says which nodes the follower watches, and how it would move up if its predecessor failed. */
+/** States the follower's role, what a failure would change, and which nodes it watches if that is known. */
 function describeFollower(node: Node, diagram: Diagram): SentencePart[] {
   if (!node.position && !node.znode) return ["It is not a candidate, so it cannot lead."];
   const predecessor = findPredecessor(node, diagram);
-  const watches = describeWatchedNodes(node, diagram, predecessor);
-  return predecessor ? [...watches, ...describePromotion(node, diagram, predecessor)] : watches;
+  const watches = hasUnknownWatches(node) ? [] : describeWatchedNodes(node, diagram, predecessor);
+  const consequence = predecessor ? describePromotion(node, diagram, predecessor) : describeDeparture(diagram);
+  // In the lab, the watch is the lesson.
+  if (node.lab?.is_managed) return predecessor ? [...watches, ...consequence] : watches;
+  const unorderedRole = node.id === diagram.successor ? "It is on standby." : "It is a member.";
+  const role = node.position ? `It is ${formatOrdinal(node.position)} in line.` : unorderedRole;
+  return [role, ...consequence, ...(watches.length ? [" ", ...watches] : [])];
+}
+
+function describeDeparture(diagram: Diagram): SentencePart[] {
+  if (!diagram.leader) return [" It leaves the group when its znode is deleted."];
+  return [" If it fails, ", linkTo(diagram.leader, diagram), ` stays the ${getLeaderTitle(diagram)}.`];
 }
 
 /** Returns the candidate that is directly ahead of `node` in line. */
@@ -88,8 +109,7 @@ function findPredecessor({ position }: Node, diagram: Diagram): Node | undefined
 /** Returns a sentence such as "It watches atlas, the leader; not its predecessor, boreas." */
 function describeWatchedNodes(node: Node, diagram: Diagram, predecessor: Node | undefined): SentencePart[] {
   const watchedNodes = getWatchedNodes(node, diagram);
-  if (!watchedNodes.length)
-    return [hasUnknownWatches(node) ? "It is not known which nodes it watches." : "It watches no other node."];
+  if (!watchedNodes.length) return ["It watches no other node."];
   const parts: SentencePart[] = ["It watches "];
   for (const [index, watched] of watchedNodes.entries()) {
     if (index > 0) parts.push(index === watchedNodes.length - 1 ? " and " : ", ");

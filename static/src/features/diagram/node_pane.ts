@@ -54,12 +54,13 @@ export function renderNodePane(view: ViewState, nodeId: string): TemplateResult 
   if (!diagram || !node) return renderMissingNode(view, nodeId);
   return html`
     <h2 class="title" data-tooltip=${escapeInvisible(node.name)}>
-      ${truncateName(node.name)} <span>${formatNodeRole(node)}</span>
+      ${truncateName(node.name)} <span>${formatNodeRole(node, diagram)}</span>
     </h2>
     ${renderActions(view, node, diagram)}
     <p class="explanation">${describeNode(node, diagram, view.now).map((part) => renderSentencePart(view, part))}</p>
     <zs-subject-problems kind="session" .subject=${node.session ?? ""}></zs-subject-problems>
-    ${renderFacts(view, node, diagram)}
+    ${renderFacts(view, node, diagram)} ${renderPaths(view, "Ephemeral znodes", renderEphemerals(view, node))}
+    ${renderPaths(view, "Watches", renderWatches(view, node, diagram))}
     ${view.status?.lab && view.permissions.size && !node.lab?.is_managed ? UNMANAGED_NOTE : nothing}
   `;
 }
@@ -92,8 +93,6 @@ function renderFacts(view: ViewState, node: Node, diagram: Diagram): TemplateRes
     ["Timeout", hasSession && renderTimeout(node, view.ensemble?.tick_time_ms ?? 0)],
     [node.state === "alive" && isConnected(view) ? "Connected" : "Last server", hasSession && renderServer(view, node)],
     ["Network", networkFault && html`<b class="broken-link">${networkFault}</b>`],
-    ["Ephemerals", renderEphemerals(view, node)],
-    ["Watches", renderWatches(view, node, diagram)],
     ["Recipe error", recipeError && html`<b class="broken-link">${escapeInvisible(recipeError)}</b>`],
     ["Self-reported", renderSelfReport(node, diagram)],
     ["Process", node.lab?.pid && `${node.lab.pid}${joinedNote}`],
@@ -106,6 +105,15 @@ function renderFacts(view: ViewState, node: Node, diagram: Diagram): TemplateRes
         : nothing,
     )}
   </dl>`;
+}
+
+/** Paths need the full width of the pane. They start folded, except in the lab, which teaches with them. */
+function renderPaths(view: ViewState, label: string, content: unknown): TemplateResult | typeof nothing {
+  if (!content) return nothing;
+  return html`<details class="pane-paths" ?open=${view.status?.lab}>
+    <summary>${label}</summary>
+    ${content}
+  </details>`;
 }
 
 function renderTimeout(node: Node, tickTimeMs: number): TemplateResult | null {

@@ -149,7 +149,7 @@ export class ExpireDialog extends Dialog {
 
 const MAX_LISTED_ITEMS = 8;
 
-/** Renders what expiring a session would do: the znodes that it deletes, and the groups that it affects. */
+/** Renders what expiring a session would do: the groups that it affects, and the znodes that it deletes. */
 function renderPreview(sessionId: string, preview: ExpiryPreview): TemplateResult {
   const { warnings = [], close_bytes_is_lower_bound: isTreePartial } = preview;
   const partialTreeNote = html`<p>
@@ -158,10 +158,11 @@ function renderPreview(sessionId: string, preview: ExpiryPreview): TemplateResul
   </p>`;
   // The backend's first warning always states the number of ephemeral znodes, which `renderDeletions` already shows.
   const otherWarnings = warnings.slice(1);
-  return html`<p class="dialog-subject">${describeSession(sessionId, preview)}</p>
+  return html`${renderImpacts(preview)}
     <p>Zooscope takes over the session and closes it. You cannot undo this.</p>
-    ${renderDeletions(preview)} ${isTreePartial ? partialTreeNote : nothing} ${renderImpacts(preview)}
-    ${otherWarnings.length ? html`<p class="sessions-warnings">${otherWarnings.join(" ")}</p>` : nothing}`;
+    ${otherWarnings.length ? html`<p class="sessions-warnings">${otherWarnings.join(" ")}</p>` : nothing}
+    ${renderDeletions(preview)} ${isTreePartial ? partialTreeNote : nothing}
+    <p class="sessions-identity mono">${describeSession(sessionId, preview)}</p>`;
 }
 
 /** Returns the session's ID, followed by its client and its server if they are known. */
@@ -189,11 +190,14 @@ function renderDeletions(preview: ExpiryPreview): TemplateResult {
           ${glyph("ephemeral", { sequential: parseSequentialName(path) !== null })}${renderZnodePath(path)}
         </li>`,
     );
-  return html`<h3 class="sessions-subheading">${pluralize(count, "ephemeral znode")} will be deleted</h3>
+  // Without a known role, the paths are the only hint at the consequences.
+  return html`<details ?open=${!preview.impacts?.length}>
+    <summary class="sessions-subheading">${pluralize(count, "ephemeral znode")} will be deleted</summary>
     <ul class="sessions-deletions">
       ${items}${renderOverflowItem({ total: count, listed: items.length })}
     </ul>
-    <p>Transaction size: ${isTreePartial ? "at least " : ""}${formatCount(transactionBytes)} bytes.</p>`;
+    <p>Transaction size: ${isTreePartial ? "at least " : ""}${formatCount(transactionBytes)} bytes.</p>
+  </details>`;
 }
 
 /** Lists the effects on the groups (elections, locks and registries) in which the session takes part. */
@@ -201,8 +205,7 @@ function renderImpacts({ impacts = [], group_count: groupCount = 0 }: ExpiryPrev
   if (!impacts.length) return nothing;
   const listedImpacts = impacts.slice(0, MAX_LISTED_ITEMS);
   const overflowItem = renderOverflowItem({ total: groupCount, listed: listedImpacts.length });
-  return html`<h3 class="sessions-subheading">${pluralize(groupCount, "group")} affected</h3>
-    ${renderImpactList(listedImpacts, overflowItem)}`;
+  return renderImpactList(listedImpacts, overflowItem);
 }
 
 /** Renders the last item of a list that was too long to show in full. */

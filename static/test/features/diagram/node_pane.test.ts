@@ -1,6 +1,7 @@
 // Tests the sentences that describe the state of a node.
 import { html, render } from "lit";
 import { expect, it } from "vitest";
+import { status } from "../../../gallery/builders/status";
 import { buildDiagram, node, sample } from "../../../gallery/samples";
 import {
   describeNode,
@@ -24,8 +25,8 @@ const toText = (parts: readonly SentencePart[]) =>
   parts.map((part) => (typeof part === "string" ? part : part.name)).join("");
 
 it("describes a node's position in the election", () => {
-  expect(formatNodeRole(node1)).toBe("leader");
-  expect(formatNodeRole(node3)).toBe("3rd in line");
+  expect(formatNodeRole(node1, diagram)).toBe("leader");
+  expect(formatNodeRole(node3, diagram)).toBe("3rd in line");
   expect(toText(describeNode(node1, diagram, NOW))).toBe(
     "It leads, because its number is the lowest. If it fails, boreas leads.",
   );
@@ -39,12 +40,10 @@ it("describes the watched nodes, a skipped predecessor and unknown watches", () 
   // With `lab: false`, the node is an external client, whose watches are not always known.
   const describeWatching = (watches: string[]) =>
     toText(describeNode({ ...node3, lab: { ...node3.lab, is_managed: false }, watches }, diagram, NOW));
-  expect(describeWatching(["atlas"])).toMatch(
-    /^It watches atlas, the leader; not its predecessor, boreas\. If boreas fails,/,
-  );
-  expect(describeWatching(["atlas", "boreas"])).toMatch(/^It watches atlas, the leader and boreas\. /);
-  expect(describeWatching([])).toMatch(
-    /^It is not known which nodes it watches\. If boreas fails, ceres moves up to 2nd\./,
+  expect(describeWatching(["atlas"])).toMatch(/ It watches atlas, the leader; not its predecessor, boreas\.$/);
+  expect(describeWatching(["atlas", "boreas"])).toMatch(/ It watches atlas, the leader and boreas\.$/);
+  expect(describeWatching([])).toBe(
+    "It is 3rd in line. If boreas fails, ceres moves up to 2nd. If atlas then fails, ceres leads.",
   );
 });
 
@@ -52,9 +51,11 @@ it("omits positions if the group has no order", () => {
   const { position: _leaderPosition, ...unorderedLeader } = node1;
   const { position: _memberPosition, watches: _memberWatches, ...unorderedMember } = node3;
   const unordered = buildDiagram([unorderedLeader, unorderedMember], { leader: "atlas" });
-  expect(toText(describeNode(unorderedLeader, unordered, NOW))).toBe("It leads.");
+  expect(toText(describeNode(unorderedLeader, unordered, NOW))).toBe(
+    "It leads. The tree does not show who would take over.",
+  );
   const member = unordered.nodes["ceres"]!;
-  expect(formatNodeRole(member)).toBe("member");
+  expect(formatNodeRole(member, diagram)).toBe("member");
   expect(toText(describeNode(member, unordered, NOW))).toBe("It watches no other node.");
 });
 
@@ -93,7 +94,7 @@ it("distinguishes a paused process without a session from an exited one", () => 
     cause: "paused too long",
     lab: { ...node2.lab, actions: ["resume", "kill"] },
   };
-  expect(formatNodeRole(pausedNode)).toBe("no session");
+  expect(formatNodeRole(pausedNode, diagram)).toBe("no session");
   expect(toText(describeNode(pausedNode, diagram, NOW))).toContain("is paused. Its session has expired");
 });
 
@@ -141,4 +142,14 @@ it("lets the user close the pane of a node (a client process) that has been remo
   expect(root.textContent.replace(/\s+/g, " ")).toContain("no longer in the diagram");
   root.querySelector("button")!.click();
   expect(commands).toEqual([{ type: "close-inspector" }]);
+});
+
+it("leads with a member's role and the consequence, and folds its paths outside the narrow column of facts", () => {
+  const { lab: _lab, ...overseer } = { ...node1, ephemerals: ["/solr/live_nodes/a"] };
+  const solr = buildDiagram([overseer, node2], { leader: "atlas", successor: "boreas", leader_title: "overseer" });
+  const root = document.createElement("div");
+  render(renderNodePane({ ...sample("failover"), status: status({ lab: false }), diagram: solr }, "atlas"), root);
+  expect(root.querySelector(".explanation")!.textContent).toBe("It is the overseer. If it fails, boreas leads.");
+  expect(root.querySelector("details:not([open]) .path")!.textContent).toBe("/solr/live_nodes/a");
+  expect(root.querySelector(".facts .path")).toBeNull();
 });

@@ -167,8 +167,8 @@ describe("a partitioned leader whose session has expired", () => {
 
   it("is distinguished from a killed node", () => {
     const killed = node(0, { state: "dead", cause: "kill -9", lab: { exited_at: NOW, actions: ["dismiss"] } });
-    expect(formatNodeRole(partitioned)).toBe("no session");
-    expect(formatNodeRole(killed)).toBe("down");
+    expect(formatNodeRole(partitioned, diagram)).toBe("no session");
+    expect(formatNodeRole(killed, diagram)).toBe("down");
   });
 });
 

@@ -40,7 +40,7 @@ function getPreviewCheck(backend: SessionsBackend, sessionId: string): object {
   return { ephemeral_count: session!.ephemeral_count, fingerprint };
 }
 
-it("shows the preview's warnings and its impact on an election", async () => {
+it("leads with the impact on an election, and folds the paths and the transaction size", async () => {
   const backend = new SessionsBackend(1);
   const { id } = backend.sessions[0]!;
   const warning = "2 ephemeral znodes will be deleted";
@@ -50,8 +50,9 @@ it("shows the preview's warnings and its impact on an election", async () => {
   backend.topics.getOtherTopic = (name) =>
     name === "session" ? { ...preview, warnings: [warning], impacts: [impact] } : null;
   const page = await openDialog(backend, id);
-  expect(page.text()).toContain(warning);
-  expect(page.text()).toContain(message);
+  expect(page.text("h2 + *")).toContain(message);
+  expect(page.text("summary")).toBe(warning);
+  expect(page.text("details:not([open]):has(.sessions-deletions)")).toContain("Transaction size");
 });
 
 it("expires the session once, closes, and reports the result", async () => {
