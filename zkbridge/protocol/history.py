@@ -53,6 +53,8 @@ class ReadHistory(ReadValues, frozen=True):
     latest: bool = False
     gaps: bool = False
     """Whether to also list gaps in the history."""
+    ephemerals: bool = True
+    """Whether to list changes of ephemeral znodes, and of sequential ones that were gone before they could be read."""
     session: OptionalHex = ""
     """If set, list only changes by this session."""
     data: bool = True

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from zkbridge.features.history import aggregates, lifetimes, missing_acls, moment_reader, past_access
+from zkbridge.features.history import aggregates, ephemerals, lifetimes, missing_acls, moment_reader, past_access
 from zkbridge.features.history.change_tables import (
     IN_SUBTREE,
     IS_GAP,
@@ -78,6 +78,9 @@ LOAD_BATCH_ZNODES = 500
 # history only if those contain too few rows.
 EXPECTED_ZXIDS_PER_ROW = 10
 
+# The most rows whose creations are looked up at once, to find out whether their znodes were ephemeral.
+MAX_CANDIDATE_ROWS = 200_000
+
 # Lists the znodes that existed at a position in the history, each with the sort key of its last write. In the paths,
 # '/' is replaced with U+0001 so that each subtree sorts directly after its root. No real path contains that character.
 #
@@ -125,12 +128,12 @@ UPDATE past_subtree SET uncertain_acl = acl, acl = '' WHERE source = 'changes' A
 _ARCHIVED_CHANGES = f"""(
     FROM (
         SELECT * REPLACE (if(acl_key = sort_key(zxid, number), acl, '') AS acl)
-        FROM (SELECT parent_hash, path_hash, acl_key, {", ".join(ROW_COLUMNS)} FROM archive)
+        FROM (SELECT parent_hash, path_hash, acl_key, {", ".join(ROW_COLUMNS)} FROM archive WHERE {{where}})
         UNION ALL BY NAME
         SELECT parent_hash, path_hash, zxid: end_zxid, number: end_number, time_ms: end_ms, kind: 'deleted', parent,
             name, version: -1, writes: 1, session: end_session, author: end_author, is_exact: end_is_exact, missing: '',
             acl: '', since_ms: end_since_ms, znode_kind: '', size: -1, leader_time_ms: 0, ttl_ms: 0, aversion: -1
-        FROM archive WHERE is_deleted
+        FROM archive WHERE is_deleted AND {{where}}
     ) WHERE zxid <= (SELECT zxid FROM pruned)
 )"""
 
@@ -223,7 +226,11 @@ class ChangeReader:
             horizon_zxid = query_int(self._database, "FROM pruned")
             rows = self._read_rows(request, "changes")
             if request.include_archive and horizon_zxid and (request.after or (0, 0))[0] <= horizon_zxid:
-                archived = self._read_rows(msgspec.structs.replace(request, include_gaps=False), _ARCHIVED_CHANGES)
+                where = "true" if request.include_ephemerals else f"NOT {ephemerals.IS_EPHEMERAL}"
+                archived = self._read_rows(
+                    msgspec.structs.replace(request, include_gaps=False, include_ephemerals=True),
+                    _ARCHIVED_CHANGES.format(where=where),
+                )
                 # An existing znode keeps the row of its creation, but only the archive has that value.
                 rows = list(
                     {
@@ -279,23 +286,43 @@ class ChangeReader:
             is_excluded = _IS_EXCLUDED.format(source=source, in_range=in_excluded_range, is_lifted=excluded.is_lifted)
             where += f" AND NOT ({is_excluded})"
             filter_values = filter_values | {f"prefix{index}": join(excluded.path, "")}
-        order = "zxid DESC, number DESC, time_ms DESC" if request.latest else "zxid, number, time_ms"
-        rows = []
         gap = f"{IS_GAP} AND {in_range} AND since_ms <= $last"
         where += f" AND {in_range} AND time_ms <= $last"
         if request.last_ms < query_int(self._database, "SELECT until_ms FROM watermark"):
             where += f" AND {format_until(self._database, request.last_ms)}"
+        gaps = self._select_rows(request, source, gap, range_values) if request.include_gaps else []
+        values = range_values | filter_values
+        if not request.include_ephemerals:
+            return self._select_without_ephemerals(request, where, values) + gaps
         if request.recursive:
             # Narrow the zxid range first, or DuckDB would read all columns of all rows to sort them.
-            min_zxid, max_zxid = self._find_zxid_range(request, source, where, range_values | filter_values)
+            min_zxid, max_zxid = self._find_zxid_range(request, source, where, values)
             where += f" AND zxid BETWEEN {min_zxid:d} AND {max_zxid:d}"
-        filters = [(where, range_values | filter_values)]
-        if request.include_gaps:
-            filters.append((gap, range_values))
-        for condition, parameters in filters:
-            query = f"""SELECT {", ".join(ROW_COLUMNS)} FROM {source}
-                WHERE {condition} ORDER BY {order} LIMIT {request.limit:d}"""
-            rows += [Row(*row) for row in self._database.execute(query, parameters).fetchall()]
+        return self._select_rows(request, source, where, values) + gaps
+
+    def _select_rows(self, request: ReadChanges, source: str, where: str, values: dict[str, Any]) -> list[Row]:
+        order = "zxid DESC, number DESC, time_ms DESC" if request.latest else "zxid, number, time_ms"
+        query = f"SELECT {', '.join(ROW_COLUMNS)} FROM {source} WHERE {where} ORDER BY {order} LIMIT {request.limit:d}"
+        return [Row(*row) for row in self._database.execute(query, values).fetchall()]
+
+    def _select_without_ephemerals(self, request: ReadChanges, where: str, values: dict[str, Any]) -> list[Row]:
+        """Examine growing batches of candidates until they fill a page."""
+        where += f" AND {ephemerals.build_coarse_filter(self._database, request.path)}"
+        direction, beyond = ("DESC", "<") if request.latest else ("ASC", ">")
+        rows: list[Row] = []
+        remaining, limit = where, 2 * request.limit
+        while len(rows) < request.limit:
+            query = f"SELECT zxid FROM changes WHERE {remaining} ORDER BY zxid {direction} LIMIT {limit:d}"
+            zxids = [zxid for (zxid,) in self._database.execute(query, values).fetchall()]
+            if zxids:
+                first, last = min(zxids), max(zxids)
+                in_batch = (
+                    f"zxid BETWEEN {first:d} AND {last:d} AND {ephemerals.format_exact_filter(where, first, last)}"
+                )
+                rows += self._select_rows(request, "changes", f"{where} AND {in_batch}", values)
+            if len(zxids) < limit:
+                break
+            remaining, limit = f"{where} AND zxid {beyond} {zxids[-1]:d}", min(30 * limit, MAX_CANDIDATE_ROWS)
         return rows
 
     def _load_page(self, rows: list[Row], request: ReadChanges) -> list[Row]:
@@ -554,7 +581,8 @@ class ChangeReader:
         zxid, number = before
         horizon = (horizon_zxid, GAP_NUMBER) if horizon_zxid else (-1, 0)
         # The number 0 stands for the whole transaction.
-        query = f"""SELECT min(number) FROM {_ARCHIVED_CHANGES if before < horizon else "changes"}
+        source = _ARCHIVED_CHANGES.format(where="true") if before < horizon else "changes"
+        query = f"""SELECT min(number) FROM {source}
             WHERE {IS_PATH} AND kind = 'deleted' AND zxid = {zxid:d} AND {number:d} IN (0, number)"""
         ((root_number,),) = self._database.execute(query, bind_path(path)).fetchall()
         if root_number is None:

@@ -302,6 +302,7 @@ class ReadChanges(msgspec.Struct, frozen=True, tag=True):
     complete_only: bool = False
     # Also list the archived changes, which precede the horizon.
     include_archive: bool = False
+    include_ephemerals: bool = True
 
 
 class ReadSubtree(msgspec.Struct, frozen=True, tag=True):

@@ -7,6 +7,7 @@ from typing import Any
 import duckdb
 
 from zkbridge.features.history.change_tables import IN_SUBTREE, IS_GAP, SELECT_HISTORY_START, bind_path, query_int
+from zkbridge.features.history.ephemerals import IS_EPHEMERAL
 from zkbridge.features.history.messages import (
     GAP_NUMBER,
     MIN_RECONCILED_NUMBER,
@@ -33,11 +34,6 @@ MAX_RESULT_PATH_CHARACTERS = 20_000_000
 _KEY = "sort_key(zxid, number)"
 _END_KEY = "sort_key(end_zxid, end_number)"
 
-# Without the transaction stream, a lock is often gone before it can be read. Nothing of it could be restored.
-_IS_EPHEMERAL = (
-    "znode_kind = 'ephemeral' OR (missing = 'overwritten' AND aversion = -1 AND regexp_matches(name, '[0-9]{10}$'))"
-)
-
 # There can be millions of rows, so the intermediate results have an `id` instead of a path.
 _COMMON_TABLES = f"""
 subtree AS NOT MATERIALIZED (
@@ -51,7 +47,7 @@ subtree AS NOT MATERIALIZED (
 ), deletions AS (
     SELECT deletion.*, created_key, created_ms
     FROM (SELECT id, key, parent_hash, time_ms FROM complete WHERE kind = 'deleted') AS deletion ASOF LEFT JOIN (
-        SELECT id, created_key: key, created_ms: time_ms, is_ephemeral: {_IS_EPHEMERAL} FROM subtree
+        SELECT id, created_key: key, created_ms: time_ms, is_ephemeral: {IS_EPHEMERAL} FROM subtree
         WHERE kind = 'created'
             AND path_hash >> 12 IN (SELECT DISTINCT path_hash >> 12 FROM complete WHERE kind = 'deleted')
     ) AS creation ON deletion.id = creation.id AND key > created_key WHERE is_ephemeral IS NOT true

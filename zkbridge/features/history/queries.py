@@ -133,6 +133,7 @@ class HistoryCommands:
             limit=request.limit,
             latest=request.latest,
             include_gaps=request.gaps,
+            include_ephemerals=request.ephemerals,
             session=parse_session_id(request.session) if request.session else 0,
             include_data=request.data,
             include_archive=request.include_archive,

@@ -124,15 +124,30 @@ export class ActivityChanges extends AppComponent {
   /** The last change of each page that precedes the displayed one. */
   @state() private cursors: readonly RecordedChange[] = [];
 
+  private readonly ephemerals = new QueryParam<"show" | "hide" | "">(this, "ephemerals", "", ["show", "hide"]);
   private readonly changes = new Poller(
     this,
-    () => (isOnDemand(this.view) ? null : { ...this.filter, before: this.cursors.at(-1)?.id }),
+    () =>
+      isOnDemand(this.view)
+        ? null
+        : { ...this.filter, ephemerals: this.showsEphemerals, before: this.cursors.at(-1)?.id },
     ({ path = ROOT, ...bounds }) =>
       this.services.api.request("GET", "/api/history", {
         // The extra row shows whether there is another page.
         query: { path, ...bounds, recursive: true, latest: true, gaps: true, data: false, limit: PAGE_ROWS + 1 },
       }),
   );
+
+  /** On a real cluster, locks would crowd out all other changes. In the lab, ephemeral znodes are the subject. */
+  private get showsEphemerals(): boolean {
+    const { value } = this.ephemerals;
+    return value ? value === "show" : Boolean(this.view.status?.lab);
+  }
+
+  private readonly toggleEphemerals = (): void => {
+    this.ephemerals.value = this.showsEphemerals ? "hide" : "show";
+    this.cursors = [];
+  };
 
   protected override render(): TemplateResult {
     const { view, cursors } = this;
@@ -154,6 +169,13 @@ export class ActivityChanges extends AppComponent {
     return html`<section aria-label="Changes">
       <header class="status-header">
         <h2>Changes</h2>
+        <label
+          class="activity-toggle"
+          data-tooltip="Also hides sequential znodes that were gone before Zooscope could read them, such as brief locks."
+        >
+          <input type="checkbox" .checked=${!this.showsEphemerals} @change=${this.toggleEphemerals} />
+          Hide ephemeral znodes
+        </label>
         ${renderButton("Newer", cursors.length > 0, cursors.slice(0, -1))}
         ${renderButton("Older", hasOlder, [...cursors, ...rows.slice(-1)])}
       </header>
