@@ -99,6 +99,7 @@ export function radioGroup<T extends string>(
   selected: T,
   options: readonly Choice<T>[],
   onChange: (value: T) => void,
+  { autofocus = false } = {},
 ): TemplateResult {
   return html`<fieldset class="choices">
     <legend>${title}</legend>
@@ -110,6 +111,7 @@ export function radioGroup<T extends string>(
             name=${name}
             value=${value}
             .checked=${live(value === selected)}
+            ?autofocus=${autofocus}
             ?disabled=${disabledReason !== ""}
             @change=${() => onChange(value)}
           />
@@ -142,11 +144,13 @@ export function checkbox(
   description: unknown,
   checked: boolean,
   onChange: (checked: boolean) => void,
+  { autofocus = false } = {},
 ): TemplateResult {
   return html`<label class="choice checkbox-choice">
     <input
       type="checkbox"
       .checked=${live(checked)}
+      ?autofocus=${autofocus}
       @change=${(event: Event) => onChange((event.target as HTMLInputElement).checked)}
     />
     <b>${label}</b><span>${description}</span>

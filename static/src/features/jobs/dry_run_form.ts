@@ -160,6 +160,7 @@ export class WriteOptions {
     this.host.requestUpdate();
   }
 
+  /** Place these above the other fields, so that the first open choice gets the focus when the form returns. */
   renderAclChoices(): TemplateResult {
     return html`${this.renderFallbackAcl()} ${this.renderExistingAcls()} ${this.renderExposeData()}`;
   }
@@ -167,8 +168,13 @@ export class WriteOptions {
   private renderExistingAcls(): TemplateResult | typeof nothing {
     if (!this.offered.has("wider-acl") && !this.values.existing_acls) return nothing;
     const selected = this.values.existing_acls ?? "fail";
-    return radioGroup("existing-acls", "ACLs of existing znodes", selected, EXISTING_ACL_CHOICES, (choice) =>
-      this.set({ existing_acls: choice }),
+    return radioGroup(
+      "existing-acls",
+      "ACLs of existing znodes",
+      selected,
+      EXISTING_ACL_CHOICES,
+      (choice) => this.set({ existing_acls: choice }),
+      { autofocus: selected === "fail" },
     );
   }
 
@@ -178,15 +184,20 @@ export class WriteOptions {
     const description = "Clients that cannot read it at the source will be able to read it here.";
     return html`<fieldset class="choices">
       <legend>Private data</legend>
-      ${checkbox("Expose data", description, isChosen ?? false, (value) => this.set({ expose_data: value }))}
+      ${checkbox("Expose data", description, isChosen ?? false, (value) => this.set({ expose_data: value }), { autofocus: !isChosen })}
     </fieldset>`;
   }
 
   private renderFallbackAcl(): TemplateResult | typeof nothing {
     if (!this.offered.has("no-acl") && !this.values.fallback_acl) return nothing;
     const selected = this.values.fallback_acl ?? "fail";
-    return radioGroup("fallback-acl", "New znodes whose ACL is unavailable", selected, FALLBACK_ACL_CHOICES, (choice) =>
-      this.set({ fallback_acl: choice }),
+    return radioGroup(
+      "fallback-acl",
+      "New znodes whose ACL is unavailable",
+      selected,
+      FALLBACK_ACL_CHOICES,
+      (choice) => this.set({ fallback_acl: choice }),
+      { autofocus: selected === "fail" },
     );
   }
 

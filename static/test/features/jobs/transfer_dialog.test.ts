@@ -107,3 +107,18 @@ it.each(["move", "rename"] as const)("warns that a %s leaves skipped ephemeral z
 it("does not warn about ephemeral znodes for a copy", async () => {
   expect((await openTransfer("copy")).text()).not.toContain("are not moved");
 });
+
+it.each([
+  ["no-acl", "inherit"],
+  ["wider-acl", "keep"],
+  ["exposed", "Expose data"],
+])("focuses the choice that a dry run with the status %s needs", async (status, label) => {
+  const page = await openTransfer("copy");
+  await page.fill("To", "/there");
+  page.server.handlers.push((request) =>
+    request.method === "POST" ? finishedJob(request, { [status]: 1 }) : undefined,
+  );
+  await page.click("Dry run");
+  await page.click("Choose ACLs…");
+  expect(document.activeElement?.closest("label")?.textContent).toContain(label);
+});
