@@ -258,6 +258,21 @@ def test_revert_restores_earlier_value(operator: Page, client: KazooClient) -> N
     assert client.get(path)[0] == b'{"pool":20,"host":"a"}'
 
 
+def test_revert_restores_an_earlier_encoding_of_the_same_text(operator: Page, client: KazooClient) -> None:
+    path, value = f"{ROOT_PATH}/unpacked", b'{"a": 1}'
+    client.create(path, gzip.compress(value))
+    client.set(path, value)
+    operator.open(znode_url(path))
+    operator.tab.get_by_role("tab", name="History").click()
+    operator.button("Revert").first.click()
+    dialog = operator.find("[data-kind=editor]")
+    expect(dialog).to_contain_text("their bytes differ")
+    button(dialog, "Save").click()
+    expect(operator.find(".history h3").first).to_contain_text("Version 2")
+    client.sync(ROOT_PATH)
+    assert gzip.decompress(client.get(path)[0]) == value
+
+
 @pytest.mark.thorough
 def test_deleted_subtree_can_be_found_attributed_and_restored(operator: Page, client: KazooClient) -> None:
     path = f"{ROOT_PATH}/orders"

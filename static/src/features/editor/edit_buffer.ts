@@ -1,6 +1,7 @@
 import type { ReactiveControllerHost } from "lit";
 import { CodeEditor, type LocatedIssue } from "./code_editor";
 import { convertSyntax, type EditableValue, type OpenedValue } from "./editable_value";
+import { describeEncodings } from "./encodings";
 import type { Syntax } from "./syntax";
 import type { TextLayout } from "./text_layout";
 
@@ -49,11 +50,8 @@ export class EditBuffer {
   }
 
   get hasChanges(): boolean {
-    const { editedValue, metadata, baseValue } = this;
-    if (!editedValue || !metadata || !baseValue) return false;
-    const hasNewContent = !hasSameContent(editedValue, baseValue);
-    const removesEncodings = metadata.encodings.length > 0 && !this.keepsEncodings;
-    return hasNewContent || removesEncodings;
+    const { editedValue, baseValue } = this;
+    return editedValue !== null && baseValue !== null && !hasSameContent(editedValue, baseValue);
   }
 
   setBaseValue(value: EditableValue | null): void {
@@ -112,13 +110,15 @@ export class EditBuffer {
 }
 
 /**
- * Whether two values have the same text and syntax, and are joined into one line in the same way. `originalLine`
- * determines the spacing of that line, so it affects the saved bytes.
+ * Whether two values have the same text and syntax, and are stored in the same way. `originalLine` determines the
+ * spacing of JSON that is joined into one line, so it affects the saved bytes.
  */
 function hasSameContent(a: EditableValue, b: EditableValue): boolean {
   return (
     a.text === b.text &&
     a.syntax === b.syntax &&
+    describeEncodings(a.encodings) === describeEncodings(b.encodings) &&
+    a.layout?.bom === b.layout?.bom &&
     a.layout?.savesOnOneLine === b.layout?.savesOnOneLine &&
     a.layout?.originalLine === b.layout?.originalLine
   );
