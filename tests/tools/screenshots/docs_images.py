@@ -45,6 +45,9 @@ VIEWPORT: ViewportSize = {"width": 1440, "height": 810}
 PHONE_VIEWPORT: ViewportSize = {"width": 390, "height": VIEWPORT["height"]}
 GAP_PX = 24
 
+# The guides also show features that are off by default.
+GUIDE_OPTIONS = ("--allow-changes", "--learner", "plain")
+
 # These pauses affect only how the images look.
 SETTLE_MS = 1500
 WARM_UP_MS = 45_000  # The time for the charts and the timeline to collect data.
@@ -97,9 +100,8 @@ def open_action(page: Page, path: str, action: str) -> Locator:
 
 
 @contextmanager
-def serve(home: Path, hosts: str, **environment: Any) -> Iterator[Command]:
-    options = ("--zookeeper", hosts, "--name", "production", "--allow-changes", "--learner", "plain")
-    command = Command(home, "serve", *options, **environment)
+def serve(home: Path, hosts: str, *options: str, **environment: Any) -> Iterator[Command]:
+    command = Command(home, "serve", "--zookeeper", hosts, "--name", "production", *options, **environment)
     try:
         command.wait_until_ready()
         yield command
@@ -108,18 +110,40 @@ def serve(home: Path, hosts: str, **environment: Any) -> Iterator[Command]:
         command.destroy()
 
 
-def capture_overview(page: Page, cluster: SampleCluster) -> None:
+def stage_failover(page: Page, cluster: SampleCluster) -> int:
+    """Fill the Overview page with a burst and a failover, and return a time in milliseconds before the failover."""
     page.tab.wait_for_timeout(WARM_UP_MS)
     cluster.enqueue_jobs(1200)
     page.tab.wait_for_timeout(WARM_UP_MS)
     cluster.put("/config/staging/feature-flags", {"one_click_checkout": False})
     before_failover_ms = int(time.time() * 1000) - 5000
     cluster.fail_over_kafka()
-    page.tab.set_viewport_size(DESKTOP_VIEWPORT)
     page.open("/")
     page.find(".status-banner[data-health=warning]").wait_for(timeout=WARM_UP_MS)
-    save(page, "overview.png")
-    page.tab.set_viewport_size(VIEWPORT)
+    return before_failover_ms
+
+
+def capture_readme(browser: Browser, directory: Path) -> None:
+    """Show what a new user gets: ``zooscope serve`` with default settings."""
+    with (
+        RunningEnsemble(directory / "ensemble", 3) as ensemble,
+        SampleCluster(ensemble.hosts) as cluster,
+        serve(directory / "home", ensemble.hosts) as command,
+    ):
+        link = command.link("Admin")
+        page = sign_in(browser, link, link.partition("/login/")[0])
+        page.tab.set_viewport_size(DESKTOP_VIEWPORT)
+        stage_failover(page, cluster)
+        save(page, "overview.png")
+        page.tab.set_viewport_size(VIEWPORT)
+        cluster.put(CONFIG_PATH, CHECKOUT_CONFIG | {"timeout_ms": 5000})
+        page.open(znode_url(CONFIG_PATH))
+        save(page, "znodes.png")
+        page.tab.context.close()
+
+
+def capture_monitoring(page: Page, cluster: SampleCluster) -> None:
+    before_failover_ms = stage_failover(page, cluster)
     page.open("/health")
     page.find(".problem-row").first.click()
     save(page, "health.png")
@@ -143,8 +167,6 @@ def capture_overview(page: Page, cluster: SampleCluster) -> None:
 def capture_znodes(page: Page, cluster: SampleCluster, directory: Path) -> None:
     cluster.put(CONFIG_PATH, CHECKOUT_CONFIG | {"timeout_ms": 5000})
     page.open(znode_url(CONFIG_PATH))
-    save(page, "znodes.png")
-
     page.tab.keyboard.press("/")
     page.tab.keyboard.type("orders-db")
     page.find(".search-hit").first.wait_for()
@@ -214,7 +236,7 @@ def capture_operations(page: Page, ensemble: RunningEnsemble) -> None:
     dialog = page.find("dialog[open]")
     page.button("Save…").click()
     save(page, "recording.png", dialog)
-    page.open("/?group=/scheduler").find(".node.is-leader .diagram-button").click()
+    page.open("/?group=/solr").find(".node.is-leader .diagram-button").click()
     page.button("Expire session…").click()
     save(page, "expire.png", dialog)
     ensemble.allow_reconfig()
@@ -280,11 +302,11 @@ def capture_cluster(browser: Browser, directory: Path) -> None:
         receiver.server,
         RunningEnsemble(directory / "ensemble", 3) as ensemble,
         SampleCluster(ensemble.hosts) as cluster,
-        serve(directory / "home", ensemble.hosts, ZOOSCOPE_WEBHOOK_URL=receiver.url) as command,
+        serve(directory / "home", ensemble.hosts, *GUIDE_OPTIONS, ZOOSCOPE_WEBHOOK_URL=receiver.url) as command,
     ):
         link = command.link("Admin")
         page = sign_in(browser, link, "/".join(link.split("/")[:3]))
-        capture_overview(page, cluster)
+        capture_monitoring(page, cluster)
         capture_znodes(page, cluster, directory)
         capture_alerts(page)
         cluster.stop_writing()
@@ -301,7 +323,7 @@ def capture_output(browser: Browser, directory: Path) -> None:
     with (
         RunningEnsemble(directory / "ensemble", 3) as ensemble,
         SampleCluster(ensemble.hosts) as cluster,
-        serve(directory / "home", ensemble.hosts) as command,
+        serve(directory / "home", ensemble.hosts, *GUIDE_OPTIONS) as command,
     ):
         client = Client(command.home)
         client.wait_until_recording()
@@ -449,6 +471,7 @@ def main() -> None:
         "lab": capture_lab,
         "messages": capture_messages,
         "output": capture_output,
+        "readme": capture_readme,
     }
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=CHROMIUM, args=[*CHROMIUM_ARGS, "--disable-lcd-text"])
