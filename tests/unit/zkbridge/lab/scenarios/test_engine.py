@@ -242,11 +242,11 @@ async def test_driver_sets_the_actor_on_calls_and_propagates_refusals() -> None:
         value=lab.value,
         dispatch=dispatch,
         clock=lambda: 0.0,
-        session=lambda: None,
+        session=lambda: None,  # type: ignore[arg-type,return-value]
         members=lambda: (),
         tick_ms=1_000,
         write_record=lambda record: None,
-    )  # type: ignore[arg-type,return-value]
+    )
     driver = LabDriver(context, "the scenario, for ann")
     await driver.call("node.add", variant="herd")
     assert (calls[0].actor, calls[0].params) == ("the scenario, for ann", {"variant": "herd"})
