@@ -86,7 +86,10 @@ class EnsembleEvents:
         role = self._state.role(server_id)
         last_role = self._roles.get(server_id, "")
         if probe.mode and role in SERVING_ROLES:
-            if record.is_resuming and self._state.verdict != "holds":
+            evidence = self._state.evidence
+            # The verdict alone can predate the pause, if the commit tests have not timed out yet.
+            is_confirmed = self._state.verdict == "holds" and (evidence.has_reported_quorum or evidence.has_committed)
+            if record.is_resuming and not is_confirmed:
                 return  # The role may be outdated.
             self._roles[server_id] = role
             at = record.resumed_at or probe.at

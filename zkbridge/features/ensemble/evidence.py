@@ -391,8 +391,8 @@ class Evidence:
             still_answers = self.leader in looking and not self._leaders_serve
             is_confirmed = still_answers or self._are_modes_confirmed
             candidates = [self.last_leader] if is_confirmed and self.last_leader in candidates else []
-        elif not self._are_modes_confirmed:
-            return ""
+        elif not self._are_modes_confirmed or any(epoch_of(record.probe) < epoch for record in followers):
+            return ""  # A follower whose last reply predates the election may have won it.
         elif len(candidates) > 1 and self._leaders_serve:
             candidates = [server_id for server_id in candidates if server_id not in looking]
         elif looking:

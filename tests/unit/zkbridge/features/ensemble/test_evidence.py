@@ -84,6 +84,16 @@ def test_unreachable_leader_still_leads_while_its_followers_commit(failure: Prob
     assert [term.until for term in cluster.value("servers").terms.values()] == [None]
 
 
+def test_follower_with_a_pending_probe_may_be_the_new_leader() -> None:
+    cluster = start_cluster()
+    _, _, pending = cluster.features.ensemble.state.probes
+    for counter in range(4):
+        cluster.now += 1_000
+        follower = Probe(cluster.members["1"], cluster.now, "follower", zxid=(11 << 32) + counter, outstanding=0)
+        cluster.inputs.probes.send((follower, Probe(cluster.members["2"], cluster.now), pending), cluster.now)
+    assert (cluster.ensemble.leader, cluster.list_events("leader-elected")) == ("", [])
+
+
 def test_leader_that_was_unreachable_from_the_start_is_a_problem_too() -> None:
     cluster = ExternalCluster()
     cluster.failure = "timeout"

@@ -116,6 +116,15 @@ def test_roles_that_servers_repeat_after_a_pause_do_not_end_an_outage(
     assert ("3", "following") not in [(event.server, event.role) for event in cluster.list_events("server-serving")]
 
 
+def test_repeated_roles_are_not_believed_while_commit_tests_are_pending(monkeypatch: pytest.MonkeyPatch) -> None:
+    cluster = start_cluster("timeout")
+    monkeypatch.setattr(cluster.features.ensemble.state.evidence, "list_servers_to_test", lambda now: [])
+    cluster.poll_for(10, s1="follower")
+    cluster.set_session_state("stale")
+    cluster.poll_for(1, **UP | {"s1": "looking"})
+    assert cluster.list_events("server-serving") == []
+
+
 def test_role_that_lasts_after_a_pause_is_dated_from_the_first_reply() -> None:
     cluster = start_cluster("timeout")
     cluster.set_session_state("stale")
