@@ -103,8 +103,9 @@ function decodeHex(text: string): DecodedLayer {
 
 async function decompress(data: Uint8Array, format: CompressionFormat): Promise<DecodedLayer> {
   const bytes = await readLimited(toStream(data).pipeThrough(new DecompressionStream(format)));
-  const encode = (input: Uint8Array) => compress(input, format);
-  return bytes && { bytes, encode };
+  if (!bytes) return null;
+  // Compressors differ, and a revert must write the earlier bytes.
+  return { bytes, encode: async (input) => (bytesEqual(input, bytes) ? data : compress(input, format)) };
 }
 
 /** Compresses `data`. The output size is not limited here, because an oversized value is rejected when it is saved. */

@@ -37,6 +37,12 @@ describe("encodings", () => {
     const reopened = await removeOrFail(saved, names.map(layer));
     expect(reopened.bytes).toEqual(edited);
   });
+  test("unchanged content keeps its compressed bytes", async () => {
+    const original = await encodeAs("gzip", content);
+    original[4] = 1; // The modification time, which a browser leaves at 0.
+    const { encodings } = await removeOrFail(original, [layer("gzip")]);
+    expect(await applyEncodings(content, encodings)).toEqual(original);
+  });
   test("compresses a value even if the result is too large to save", async () => {
     const result = await removeOrFail(await encodeAs("gzip", content), [layer("gzip")]);
     // ZooKeeper's default size limit is about 1 MB.
