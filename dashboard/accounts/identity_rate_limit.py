@@ -34,12 +34,13 @@ async def count_attempt(request: ApiRequest, zookeeper_user: str) -> None:
 async def count_acl_attempts(request: ApiRequest, path: str, entries: Iterable[AclEntry]) -> None:
     """Count an attempt for each password in ``entries`` that will be compared with the ACL at ``path``.
 
-    Users with ``subtree.export`` are exempt, because they can read the digests anyway.
+    Users with ``subtree.export`` are exempt for the digests that they can read anyway.
 
     Raises:
         RequestError: The user has made too many attempts.
     """
     password_entries = [entry for entry in entries if entry.scheme == "digest" and not acl.is_masked(entry)]
-    if password_entries and not await permissions.allows(request.auth, "subtree.export", path):
-        for entry in password_entries:
+    for entry in password_entries:
+        is_own = entry.id.startswith(clusters.list_own_digest_prefixes())
+        if not await permissions.allows(request.auth, "subtree.export", "/" if is_own else path):
             await count_attempt(request, entry.id.partition(":")[0])

@@ -47,7 +47,7 @@ from dashboard.jobs.move import Move
 from dashboard.jobs.operation import PlanSummary, SubtreeOperation
 from dashboard.jobs.restore import Restore, UncertainAcls
 from dashboard.jobs.runner import JobWork
-from dashboard.jobs.sources import FileSource, HistorySource, LiveSource, RemoteSource
+from dashboard.jobs.sources import ExportableSource, FileSource, HistorySource, LiveSource
 from dashboard.jobs.transfer import ExistingAcls, FallbackAcl, Transfer, TransferRules
 from dashboard.jobs.upload import DirectoryUpload, ZipSource
 from dashboard.live.access import AuthorizedHub, get_other_hubs, wait_for_binding
@@ -369,7 +369,7 @@ async def copy(request: ApiRequest, body: CopyRequest) -> JobResponse:
     def create_work(context: JobContext) -> Transfer:
         # The job's own client is connected to the destination cluster.
         source_client = context.client if destination is None else BridgeClient(actions.get_hub(request))
-        source_class = LiveSource if destination is None else RemoteSource
+        source_class = LiveSource if destination is None else ExportableSource
         return Transfer(
             context,
             source_class(source_client, body.path, is_partial=bool(cluster.hidden)),
@@ -617,8 +617,8 @@ async def diff(request: ApiRequest, body: DiffRequest) -> JobResponse:
     def create_work(context: JobContext) -> SubtreeDiff:
         # Two clusters are compared only while both are available, because a report has room for only one outage.
         context.client.allows_stale = other is None
-        left = LiveSource(context.client, body.left)
-        right = LiveSource(context.client if other is None else other.connect(), body.right)
+        left = ExportableSource(context.client, body.left)
+        right = ExportableSource(context.client if other is None else other.connect(), body.right)
         return SubtreeDiff(context, left, right)
 
     return await start_job(request, "subtree.diff", body.left, parameters, create_work, audited=False)
@@ -631,7 +631,7 @@ async def diff_file(request: ApiRequest, path: ZnodePath) -> JobResponse:
 
         def create_work(context: JobContext) -> SubtreeDiff:
             context.client.allows_stale = True
-            left = LiveSource(context.client, path)
+            left = ExportableSource(context.client, path)
             right = FileSource(upload.file, acl=True)
             return SubtreeDiff(context, left, right)
 

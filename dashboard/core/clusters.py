@@ -56,5 +56,7 @@ def list_own_digest_prefixes() -> tuple[str, ...]:
 
     This covers all clusters, because several can lead to one ensemble. It also covers earlier passwords.
     """
+    if any((each.digest_file or each.digest_env) and each.name not in bindings for each in settings.CLUSTERS):
+        return ("",)
     principals = (line.partition(":") for binding in bindings.values() for line in binding.credentials.split("\n"))
     return tuple(user and f"{user}:" for scheme, _, user in principals if scheme == "digest")

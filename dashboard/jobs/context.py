@@ -167,8 +167,8 @@ class BridgeClient:
             next_page = await self._prefetch(msgspec.structs.replace(request, after=page.next)) if page.next else None
             try:
                 entries = [entry for entry in page.entries if path != "/" or not is_system_path(entry.path)]
-                mask_digests = acl and not in_place and not await self._hub.can_export(path)
-                yield [subtree.from_entry(entry, path, mask_digests=mask_digests) for entry in entries], page
+                withheld = ("",) if acl and not in_place and not await self.can_export(path) else ()  # Any ID.
+                yield [subtree.withhold_digests(subtree.from_entry(entry, path), withheld) for entry in entries], page
                 if next_page is None:
                     return
                 page = await next_page

@@ -79,8 +79,8 @@ class LiveSource:
         pass
 
 
-class RemoteSource(LiveSource):
-    """The source of a copy to another cluster, where the user may be able to read every digest."""
+class ExportableSource(LiveSource):
+    """A subtree with only the digests that the user may export, for a diff or a copy to another cluster."""
 
     async def items(self) -> AsyncIterator[ZnodeItem]:
         async for items, _ in self.client.iterate_pages(self.path):

@@ -68,16 +68,14 @@ class ZnodeItem(msgspec.Struct, frozen=True, gc=False):
         )
 
 
-def from_entry(entry: SubtreeEntry, root: str, *, mask_digests: bool = False) -> ZnodeItem:
+def from_entry(entry: SubtreeEntry, root: str) -> ZnodeItem:
     """Convert an entry that was read at or under ``root``."""
     return ZnodeItem(
         path=relative_path(entry.path, root),
         kind=entry.kind,
         ttl=entry.ttl,
         data=entry.data,
-        acl=[mask_digest(ace) for ace in entry.acl]
-        if mask_digests and entry.acl and not is_unknown_acl(entry.acl)
-        else entry.acl,
+        acl=entry.acl,
         unreadable=entry.unreadable,
         owner=entry.owner,
         version=entry.version,
@@ -130,8 +128,8 @@ def sort_key(path: str) -> str:
 
 def is_same_acl(left: Sequence[AclEntry], right: Sequence[AclEntry]) -> bool:
     """Compare ACLs, ignoring the order of entries and permissions. A hidden or masked digest matches any digest."""
-    ignore_digests = any(has_hidden_digests(acl) or has_masked_digests(acl) for acl in (left, right))
-    return _normalize_acl(left, ignore_digests) == _normalize_acl(right, ignore_digests)
+    unknown = {mask_digest(ace).id for ace in (*left, *right) if is_masked(ace) or has_hidden_digests([ace])}
+    return _normalize_acl(left, unknown) == _normalize_acl(right, unknown)
 
 
 def is_unknown_acl(acl: Sequence[AclEntry] | None) -> bool:
@@ -162,8 +160,15 @@ def has_masked_digests(acl: Sequence[AclEntry]) -> bool:
     return any(map(is_masked, acl))
 
 
-def _normalize_acl(acl: Sequence[AclEntry], ignore_digests: bool) -> set[tuple[str, str, frozenset[str]]]:
-    return {(ace.scheme, mask_digest(ace).id if ignore_digests else ace.id, frozenset(ace.perms)) for ace in acl}
+def _normalize_acl(acl: Sequence[AclEntry], masked_ids: set[str]) -> set[tuple[str, str, frozenset[str]]]:
+    return {
+        (
+            ace.scheme,
+            masked if masked_ids and (masked := mask_digest(ace).id) in masked_ids else ace.id,
+            frozenset(ace.perms),
+        )
+        for ace in acl
+    }
 
 
 class _HasPath(Protocol):

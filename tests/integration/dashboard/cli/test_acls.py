@@ -90,6 +90,9 @@ def test_own_digest_needs_the_export_permission_on_the_root(cli: Client, zk: Kaz
         assert digest not in text
         assert "ann:hers" in text
         assert json.loads(text.splitlines()[-1])["hidden_acls"] == 2
+    for hidden, guess, status in (("bob:x", "bob:guess", 0), ("ann:hers", "ann:other", 1)):
+        (tmp_path / "guess.ndjson").write_text(text.replace(hidden, guess))
+        ann.text(f"diff /mine file:{tmp_path}/guess.ndjson", status)
     url = f"{ann.environment['ZOOSCOPE_URL']}/api/history/diff?path=/mine&from={since_ms}&to={time.time() * 1000:.0f}"
     diff = requests.get(url, headers={"Authorization": f"Bearer {token}"}, timeout=TIMEOUT_SECONDS).text
     assert '"bob:' in diff
