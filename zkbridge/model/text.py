@@ -19,13 +19,14 @@ _USERINFO_IN_SENTENCE = re.compile(r"://(?![^:@/]*/)(?:(?!://)\S){0,1000}@")
 _USERINFO = re.compile(
     r"(?<=://)(?:[^/:]*:(?!//)(?:(?!://).)*|[^/\s]*)@"
     r"|(?<=%2F%2F)(?:(?!%2F).)*(?:%40|@)"  # In a znode's name, a URL is percent-encoded.
-    r"|^[^\s:/%]*:(?!%2F%2F)(?:(?!//)\S)*@",  # user:password@host
+    r"|(?<!\S)[^\s:]*:(?!//|%2F%2F|\d{1,5}@)(?:(?!://)\S)*@",  # user:password@host, but not worker:1@host
     re.IGNORECASE | re.DOTALL,
 )
 # A colon that no port follows, in a URL whose "@" may have been cut off.
 _UNFINISHED_USERINFO = re.compile(r"(?<=://)[^/:\[]*:(?!\d{1,5}(?:[/,;?\s]|$)).*", re.DOTALL)
 _SECRET_PARAMETER = re.compile(
-    r"""((?:pass(?:w(?:or)?d)?|pwd|secret|token|(?:api|access|secret)[_-]?key)(?:=|%3D))(?:'[^']*'|"[^"]*"|[^&;\s]+)""",
+    r"((?:(?<!by)pass(?:w(?:or)?d)?|pwd|auth|secret|token|(?:api|access|account|secret)[_-]?key)(?: *= *|: +|%3D))"
+    r"""(?:'[^']*'|"[^"]*"|\{[^}]*}|[^&;\s]+)""",
     re.IGNORECASE,
 )
 

@@ -79,6 +79,10 @@ def test_names_of_live_sessions_are_not_evicted() -> None:
         ("u:CANARY@tcp(host:3306)/db", "tcp(host:3306)/db"),
         ("jdbc:mysql://host:1/db?password=a@CANARY&ssl=1", "jdbc:mysql://host:1/db?password=…&ssl=1"),
         ("redis%3A%2F%2Fu%3ACANARY%40host", "redis%3A%2F%2Fhost"),
+        ("worker me%40corp:CANARY//b@host", "worker host"),
+        ("host=h password = CANARY", "host=h password = …"),
+        ("Server=h;Pwd={a;CANARY}", "Server=h;Pwd=…"),
+        ("redis://h?auth=CANARY", "redis://h?auth=…"),
         pytest.param(f"redis://u:{'CANARY' * 50}@host", "redis://host", id="long"),
         pytest.param(f"redis://u:{'CANARY' * 500}@host", "redis://…", id="truncated"),
     ],
@@ -96,6 +100,8 @@ def test_credentials_are_removed_from_names(path: str, value: str, name: str) ->
     assert "CANARY" not in repr(shown)
 
 
-@pytest.mark.parametrize("name", ["4711@host", "rabbit@host:5672", "http://host/@ann", "[::1]:80", "id=7"])
+@pytest.mark.parametrize(
+    "name", ["4711@host", "rabbit@host:5672", "http://host/@ann", "[::1]:80", "bypass=7", "worker:1@host"]
+)
 def test_name_without_credentials_is_unchanged(name: str) -> None:
     assert remove_credentials(name) == name
