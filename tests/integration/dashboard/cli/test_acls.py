@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 import requests
 from kazoo.client import KazooClient
-from kazoo.security import make_acl
+from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
 from dashboard.cli.api import find_connection
 from tests.support.cli import Client, Command, manage, serving
@@ -90,9 +90,10 @@ def test_own_digest_needs_the_export_permission_on_the_root(cli: Client, zk: Kaz
         assert digest not in text
         assert "ann:hers" in text
         assert json.loads(text.splitlines()[-1])["hidden_acls"] == 2
-    for hidden, guess, status in (("bob:x", "bob:guess", 0), ("ann:hers", "ann:other", 1)):
-        (tmp_path / "guess.ndjson").write_text(text.replace(hidden, guess))
-        ann.text(f"diff /mine file:{tmp_path}/guess.ndjson", status)
+    for name, ids in {"known": (digest, "ann:1"), "guess": ("bob:2", "ann:1"), "other": (digest, "ann:2")}.items():
+        zk.create(f"/mine/{name}", acl=[*OPEN_ACL_UNSAFE, *(make_acl("digest", each, read=True) for each in ids)])
+    ann.text("diff /mine/known /mine/guess", 0)
+    ann.text("diff /mine/known /mine/other", 1)
     url = f"{ann.environment['ZOOSCOPE_URL']}/api/history/diff?path=/mine&from={since_ms}&to={time.time() * 1000:.0f}"
     diff = requests.get(url, headers={"Authorization": f"Bearer {token}"}, timeout=TIMEOUT_SECONDS).text
     assert '"bob:' in diff
