@@ -374,6 +374,7 @@ def test_long_hostile_name_is_escaped_and_fits_every_dialog(operator: Page, demo
     items = operator.find(".menu [role=menuitem]:not([aria-disabled]) b").all_inner_texts()
     dialog_items = [item for item in items if item.endswith("…")]
     assert len(dialog_items) > 3
+    operator.expected_errors.add("404")  # Restore finds no change to undo.
     operator.tab.keyboard.press("Escape")
     for item in dialog_items:
         choose_action(operator, item)
