@@ -12,8 +12,8 @@ from kazoo.security import make_digest_acl
 
 from dashboard.jobs.export_format import FORMAT_VERSION, ExportWriter, Header
 from dashboard.jobs.subtree import ZnodeItem
+from tests.integration.conftest import Factory
 from tests.support.cli import Client, serving
-from tests.support.ensemble import RunningEnsemble
 from tests.support.recorded_acls import read_subtree
 from zkbridge.protocol.editing import AclEntry
 
@@ -24,7 +24,8 @@ READ_ONLY = make_digest_acl("zooscope", "secret", read=True)
 NAMES = ["", *(f"n{number:03}" for number in range(300))]
 
 
-def test_overwrite_exposes_nothing_without_a_choice(ensemble: RunningEnsemble, tmp_path: Path) -> None:
+def test_overwrite_exposes_nothing_without_a_choice(make_ensemble: Factory, tmp_path: Path) -> None:
+    ensemble = make_ensemble(1)  # The shared one could not be cleared of these ACLs.
     cli = Client(tmp_path)
     options = ("--zookeeper", ensemble.hosts, "--allow-changes")
     with (
