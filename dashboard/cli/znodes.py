@@ -377,7 +377,7 @@ def _get_editable_data(current: Json) -> bytes:
     text = data.decode(errors="replace")
     if text.encode() != data or _CONTROL_CHARACTERS.search(text):
         raise click.ClickException(
-            f"The data of {path} is binary. Save it with 'zooscope get PATH >FILE', "
+            f"The data of {path} is binary. Redirect 'zooscope get' to a file, "
             "and write it with 'zooscope set --file FILE'."
         )
     return data
