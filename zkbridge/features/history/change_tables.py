@@ -184,6 +184,8 @@ def _connect(file: str) -> duckdb.DuckDBPyConnection:
             "memory_limit": "256MB",
             "autoinstall_known_extensions": False,
             "disabled_optimizers": "join_order,build_side_probe_side",
+            # DuckDB takes a common table for a small one, and would join millions of rows in a nested loop.
+            "asof_loop_join_threshold": 0,
         },
     )
 

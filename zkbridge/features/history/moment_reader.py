@@ -170,8 +170,6 @@ def _fetch(
         "since": request.since_ms,
         "before": to_key(request.before),
     }
-    # DuckDB takes a common table for a small one, and would join millions of rows in a nested loop.
-    database.execute("SET asof_loop_join_threshold = 0")
     records: list[Any] = []
     path_characters = 0
     for record in iter(database.execute(query, bind_path(request.path) | values).fetchone, None):

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from tests.unit.zkbridge.features.history.support import NOW, create_commands, open_store, row
+from zkbridge.features.history.ephemerals import build_coarse_filter, format_exact_filter
 from zkbridge.features.history.messages import Row
 from zkbridge.protocol.history import ReadHistory
 
@@ -51,3 +52,11 @@ async def test_pages_omit_every_change_of_ephemeral_znodes_and_stay_full(tmp_pat
         assert await read(limit=2) == expected[:2]
         assert await read(limit=2, latest=True) == expected[-2:]
         assert await read(kind="deleted") == [change for change in expected if change[1] == "deleted"]
+
+
+def test_reused_name_is_not_matched_with_its_creations_in_a_nested_loop(tmp_path: Path) -> None:
+    with closing(open_store(tmp_path)) as store, closing(store.retention._database.cursor()) as database:
+        store.writer.append([row(1, "created", "/lock", missing="overwritten"), row(2, "deleted", "/lock")], NOW + 2)
+        where = format_exact_filter(build_coarse_filter(database, "/"), 1, 2)
+        ((_, plan),) = database.execute(f"EXPLAIN FROM changes WHERE {where}").fetchall()
+    assert "asof" in plan.lower()
