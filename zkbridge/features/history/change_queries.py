@@ -63,7 +63,11 @@ class ChangeQueries:
     async def read(self, request: ReadChanges) -> ChangePage:
         """Read a page of changes, including those that are still buffered."""
         request = self._limit_to_settled(request)
-        response = await self._query(request, ChangePage)
+        if request.text or not request.include_ephemerals:
+            scan = messages.ScanChanges(request)
+            response = (await self._query(scan, messages.ScannedChanges, SLOW_QUERY_TIMEOUT_SECONDS)).page
+        else:
+            response = await self._query(request, ChangePage)
         # Look up the authors again, because an author may have become known after the row was stored.
         rows = [self._authors.with_author(row) for row in response.rows]
         # A client's address is stored only when its session closes, so look up the addresses of open sessions.

@@ -6,6 +6,7 @@ import contextlib
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
+import duckdb
 import msgspec
 
 from zkbridge.features.history import aggregates, ephemerals, lifetimes, missing_acls, moment_reader, past_access
@@ -222,12 +223,13 @@ class ChangeReader:
 
     def read(self, request: ReadChanges) -> ChangePage:
         """Read a page of the rows that match the request."""
-        with translate_errors(), transaction(self._database):
-            horizon_zxid = query_int(self._database, "FROM pruned")
-            rows = self._read_rows(request, "changes")
+        with translate_errors(), contextlib.closing(self._database.cursor()) as database, transaction(database):
+            horizon_zxid = query_int(database, "FROM pruned")
+            rows = self._read_rows(database, request, "changes")
             if request.include_archive and horizon_zxid and (request.after or (0, 0))[0] <= horizon_zxid:
                 where = "true" if request.include_ephemerals else f"NOT {ephemerals.IS_EPHEMERAL}"
                 archived = self._read_rows(
+                    database,
                     msgspec.structs.replace(request, include_gaps=False, include_ephemerals=True),
                     _ARCHIVED_CHANGES.format(where=where),
                 )
@@ -243,11 +245,11 @@ class ChangeReader:
             rows = self._load_page(rows, request)
             query = """SELECT session, max(client) FROM session_events
                 WHERE client <> '' AND session IN (SELECT unnest(?)) GROUP BY 1"""
-            clients = self._database.execute(query, [list({row.session for row in rows})]).fetchall()
-            until_ms = query_int(self._database, "SELECT until_ms FROM watermark")
+            clients = database.execute(query, [list({row.session for row in rows})]).fetchall()
+            until_ms = query_int(database, "SELECT until_ms FROM watermark")
             return ChangePage(rows, dict(clients), horizon_zxid, until_ms)
 
-    def _read_rows(self, request: ReadChanges, source: str) -> list[Row]:
+    def _read_rows(self, database: duckdb.DuckDBPyConnection, request: ReadChanges, source: str) -> list[Row]:
         """Read up to a page of changes and a page of gaps from a table or subquery."""
         # Exclude rows with the timestamp 0, because they are not changes. They describe either a znode that ZooKeeper
         # creates itself, or a znode whose Stat is unreadable.
@@ -288,38 +290,42 @@ class ChangeReader:
             filter_values = filter_values | {f"prefix{index}": join(excluded.path, "")}
         gap = f"{IS_GAP} AND {in_range} AND since_ms <= $last"
         where += f" AND {in_range} AND time_ms <= $last"
-        if request.last_ms < query_int(self._database, "SELECT until_ms FROM watermark"):
-            where += f" AND {format_until(self._database, request.last_ms)}"
-        gaps = self._select_rows(request, source, gap, range_values) if request.include_gaps else []
+        if request.last_ms < query_int(database, "SELECT until_ms FROM watermark"):
+            where += f" AND {format_until(database, request.last_ms)}"
+        gaps = self._select_rows(database, request, source, gap, range_values) if request.include_gaps else []
         values = range_values | filter_values
         if not request.include_ephemerals:
-            return self._select_without_ephemerals(request, where, values) + gaps
+            return self._select_without_ephemerals(database, request, where, values) + gaps
         if request.recursive:
             # Narrow the zxid range first, or DuckDB would read all columns of all rows to sort them.
-            min_zxid, max_zxid = self._find_zxid_range(request, source, where, values)
+            min_zxid, max_zxid = self._find_zxid_range(database, request, source, where, values)
             where += f" AND zxid BETWEEN {min_zxid:d} AND {max_zxid:d}"
-        return self._select_rows(request, source, where, values) + gaps
+        return self._select_rows(database, request, source, where, values) + gaps
 
-    def _select_rows(self, request: ReadChanges, source: str, where: str, values: dict[str, Any]) -> list[Row]:
+    def _select_rows(
+        self, database: duckdb.DuckDBPyConnection, request: ReadChanges, source: str, where: str, values: dict[str, Any]
+    ) -> list[Row]:
         order = "zxid DESC, number DESC, time_ms DESC" if request.latest else "zxid, number, time_ms"
         query = f"SELECT {', '.join(ROW_COLUMNS)} FROM {source} WHERE {where} ORDER BY {order} LIMIT {request.limit:d}"
-        return [Row(*row) for row in self._database.execute(query, values).fetchall()]
+        return [Row(*row) for row in database.execute(query, values).fetchall()]
 
-    def _select_without_ephemerals(self, request: ReadChanges, where: str, values: dict[str, Any]) -> list[Row]:
+    def _select_without_ephemerals(
+        self, database: duckdb.DuckDBPyConnection, request: ReadChanges, where: str, values: dict[str, Any]
+    ) -> list[Row]:
         """Examine growing batches of candidates until they fill a page."""
-        where += f" AND {ephemerals.build_coarse_filter(self._database, request.path)}"
+        where += f" AND {ephemerals.build_coarse_filter(database, request.path)}"
         direction, beyond = ("DESC", "<") if request.latest else ("ASC", ">")
         rows: list[Row] = []
         remaining, limit = where, 2 * request.limit
         while len(rows) < request.limit:
             query = f"SELECT zxid FROM changes WHERE {remaining} ORDER BY zxid {direction} LIMIT {limit:d}"
-            zxids = [zxid for (zxid,) in self._database.execute(query, values).fetchall()]
+            zxids = [zxid for (zxid,) in database.execute(query, values).fetchall()]
             if zxids:
                 first, last = min(zxids), max(zxids)
                 in_batch = (
                     f"zxid BETWEEN {first:d} AND {last:d} AND {ephemerals.format_exact_filter(where, first, last)}"
                 )
-                rows += self._select_rows(request, "changes", f"{where} AND {in_batch}", values)
+                rows += self._select_rows(database, request, "changes", f"{where} AND {in_batch}", values)
             if len(zxids) < limit:
                 break
             remaining, limit = f"{where} AND zxid {beyond} {zxids[-1]:d}", min(30 * limit, MAX_CANDIDATE_ROWS)
@@ -346,19 +352,19 @@ class ChangeReader:
         return msgspec.structs.replace(row, data=value, missing="expired" if value is None else "")
 
     def _find_zxid_range(
-        self, request: ReadChanges, source: str, where: str, values: dict[str, Any]
+        self, database: duckdb.DuckDBPyConnection, request: ReadChanges, source: str, where: str, values: dict[str, Any]
     ) -> tuple[int, int]:
         """Return the lowest and the highest zxid on the requested page."""
         from_zxid = 0
         if request.latest and request.path == "/":  # Try the most recent transactions before scanning everything.
             newest_query = f"SELECT max(zxid) FROM changes WHERE time_ms <= {request.last_ms:d}"
-            newest_zxid = request.before[0] if request.before is not None else query_int(self._database, newest_query)
+            newest_zxid = request.before[0] if request.before is not None else query_int(database, newest_query)
             from_zxid = max(0, newest_zxid - EXPECTED_ZXIDS_PER_ROW * request.limit)
         order = "DESC" if request.latest else ""
         while True:
             matches = f"SELECT zxid FROM {source} WHERE {where} AND zxid >= {from_zxid:d} ORDER BY zxid {order}"
             range_query = f"SELECT count(*), min(zxid), max(zxid) FROM ({matches} LIMIT {request.limit:d})"
-            ((count, min_zxid, max_zxid),) = self._database.execute(range_query, values).fetchall()
+            ((count, min_zxid, max_zxid),) = database.execute(range_query, values).fetchall()
             if count == request.limit or not from_zxid:
                 return min_zxid or 0, max_zxid or 0
             from_zxid = 0

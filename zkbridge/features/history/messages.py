@@ -305,6 +305,12 @@ class ReadChanges(msgspec.Struct, frozen=True, tag=True):
     include_ephemerals: bool = True
 
 
+class ScanChanges(msgspec.Struct, frozen=True, tag=True):
+    """Run a query whose filter may examine every row before it has filled a page."""
+
+    query: ReadChanges
+
+
 class ReadSubtree(msgspec.Struct, frozen=True, tag=True):
     """Read a page of the subtree at ``path`` as it was just before the change at ``before``.
 
@@ -477,6 +483,7 @@ Request = (
     | ReadLastWrites
     | ReadUnreadableWrites
     | ReadChanges
+    | ScanChanges
     | ReadSubtree
     | ReadLatestStates
     | ReadDirectory
@@ -495,7 +502,15 @@ Request = (
 WriteRequest = Append | SnapshotChunk | Reconcile | AddCounters | FillMetadata | FillValues | FillAcls
 
 # Requests that scan all rows in a time range, which can take seconds.
-SlowRequest = ReadWriteStats | ReadSessions | ReadTreeAndChanges | ReadMissingAcls | ReadUndoable | ReadDeletedValues
+SlowRequest = (
+    ScanChanges
+    | ReadWriteStats
+    | ReadSessions
+    | ReadTreeAndChanges
+    | ReadMissingAcls
+    | ReadUndoable
+    | ReadDeletedValues
+)
 
 
 class Done(msgspec.Struct, frozen=True, tag=True):
@@ -529,6 +544,12 @@ class ChangePage(msgspec.Struct, frozen=True, tag=True):
     horizon_zxid: int = 0
     # The time up to which changes have been recorded.
     until_ms: int = 0
+
+
+class ScannedChanges(msgspec.Struct, frozen=True, tag=True):
+    """The response to `ScanChanges`."""
+
+    page: ChangePage
 
 
 class Reach(msgspec.Struct, frozen=True, tag=True):
@@ -836,6 +857,7 @@ Response = (
     Done
     | ResumeInfo
     | ChangePage
+    | ScannedChanges
     | PastSubtree
     | LatestStates
     | PastDirectory
@@ -855,7 +877,9 @@ Response = (
     | QueryFailed
 )
 
-SlowResponse = WriteStats | SessionList | TreeAndChanges | MissingAcls | UndoableChanges | DeletedValues
+SlowResponse = (
+    ScannedChanges | WriteStats | SessionList | TreeAndChanges | MissingAcls | UndoableChanges | DeletedValues
+)
 
 request_decoder: msgspec.msgpack.Decoder[Request] = msgspec.msgpack.Decoder(Request)
 response_decoder: msgspec.msgpack.Decoder[Response] = msgspec.msgpack.Decoder(Response)

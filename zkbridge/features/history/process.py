@@ -239,6 +239,8 @@ def _handle_write(store: ChangeStore, request: messages.WriteRequest) -> None:
 
 def _handle_slow_read(store: ChangeStore, request: messages.SlowRequest) -> messages.Response:
     match request:
+        case messages.ScanChanges(query):
+            return messages.ScannedChanges(store.reader.read(query))
         case ReadWriteStats():
             return store.reader.read_write_stats(request)
         case ReadSessions():

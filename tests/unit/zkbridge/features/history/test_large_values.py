@@ -188,6 +188,30 @@ def run_worker(
     return responses
 
 
+def test_changes_are_stored_during_a_scan(store: ChangeStore, monkeypatch: pytest.MonkeyPatch) -> None:
+    pending: process.RequestQueue = queue.SimpleQueue()
+    responses: list[messages.Response] = []
+    stored = threading.Event()
+
+    def append_and_wait(*args: object) -> str:
+        pending.put(Append([row(1, "created", "/a")], NOW))
+        stored.wait(30)
+        return "true"
+
+    def on_response(response: messages.Response) -> None:
+        responses.append(response)
+        if response == Done():
+            stored.set()
+        else:
+            pending.put(None)
+
+    monkeypatch.setattr("zkbridge.features.history.ephemerals.build_coarse_filter", append_and_wait)
+    monkeypatch.setattr(process, "_respond", on_response)
+    pending.put(messages.ScanChanges(ReadChanges("/", recursive=True, include_ephemerals=False)))
+    process.Worker(store, process.Setup("", 0, 0)).run(pending)
+    assert responses == [Done(), messages.ScannedChanges(ChangePage([]))]
+
+
 def fail_with_out_of_memory(*args: object) -> Any:
     raise StorageError("out of memory") from duckdb.OutOfMemoryException()
 
