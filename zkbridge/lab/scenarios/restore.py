@@ -100,7 +100,14 @@ def _joining_nodes(driver: LabDriver) -> list[Node]:
     candidates = [node for node in _lab_nodes(driver, "alive") if node.position is not None]
     is_leader_announced = any(node.is_leader for node in candidates)
     workers = [node for node in candidates if node.lab.elected_at is None]
-    return [node for node in workers if not node.watches or (is_leader_announced and not node.lab.known_leader)]
+    # The diagram may not show a watch on another client's candidate, because it has only one candidate per session.
+    behind_lab_node = {node.position + 1 for node in candidates if node.position}
+    return [
+        node
+        for node in workers
+        if (node.position in behind_lab_node and not node.watches)
+        or (is_leader_announced and not node.lab.known_leader)
+    ]
 
 
 async def _heal_faults(driver: LabDriver, initial_state: LabState) -> None:

@@ -65,7 +65,7 @@ class FakeLab:
             herd = topic.parameters["group"] == HERD.election
             count = self.herd if herd else self.nodes
             names = [f"herd-{number}" if herd else get_node_name(number) for number in range(1, count + 1)]
-            names += [] if herd else [f"0x{number}" for number in range(self.foreign_sessions)]
+            names[1:1] = [] if herd else [f"0x{number}" for number in range(self.foreign_sessions)]
             return Diagram(
                 {
                     name: Node(

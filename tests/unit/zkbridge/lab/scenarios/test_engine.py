@@ -64,6 +64,14 @@ async def test_scenario_does_not_start_before_every_node_has_reported_its_watch(
         await harness.run()
 
 
+async def test_scenario_does_not_wait_for_a_watch_on_the_candidate_of_another_client() -> None:
+    harness = EngineHarness(break_lab)
+    harness.lab.foreign_sessions = 1
+    harness.lab.without_watch.add("boreas")
+    await harness.run()
+    assert (await harness.finish()).state == "passed"
+
+
 @pytest.mark.parametrize(("stops", "numbers"), [(True, [1, 2]), (False, [1, 2, 1])])
 async def test_failed_check_fails_the_run(stops: bool, numbers: list[int]) -> None:
     async def fail_checks(script: Script) -> None:
