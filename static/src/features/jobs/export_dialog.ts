@@ -91,7 +91,8 @@ export class ExportDialog extends Dialog {
     const link = html`<a class="btn-main" href=${clusterUrl(url)} download>${icon("i-export")}Download</a>`;
     return html`<li>
       <div>
-        ${renderZnodePath(path)} ${counter.render()} ${isZip ? nothing : hiddenAcls.renderForExport()}
+        ${renderZnodePath(path)} ${counter.render()}
+        ${isZip || !this.includesAcls ? nothing : hiddenAcls.renderForExport()}
         ${zipError ? note("problem", zipError) : nothing}
       </div>
       ${zipError ? nothing : link}
