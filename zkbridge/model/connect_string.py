@@ -49,9 +49,9 @@ class ConnectString(msgspec.Struct, frozen=True):
         """Say how to move to other servers of the same ensemble. Stored state follows only if a server is shared."""
         servers = ",".join(dict.fromkeys([*addresses, self.first_server]))
         return (
-            f"Change the connect string to {servers}{self.chroot} where it is set now. Outside the Connect form, "
-            f"that needs a restart. The old address {self.first_server} keeps the history and the rules, and can be "
-            "removed once Zooscope has run with this string."
+            f"Change the connect string to {servers}{self.chroot} in the form, file or option that sets it. "
+            f"Only the form needs no restart. The old address {self.first_server} keeps the history and the rules, "
+            "and can be removed once Zooscope has run with this string."
         )
 
     def to_absolute(self, path: str) -> str:

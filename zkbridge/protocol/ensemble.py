@@ -440,6 +440,8 @@ class ReconfigPreview(Message, frozen=True):
     message: str
     """A description, such as "4 voters, quorum of 3, fault tolerance stays at 1"."""
     member_status: dict[str, MemberStatus]
+    warnings: list[str] = []
+    """Why the change may fail, or may disconnect Zooscope."""
     notes: list[str] = []
     """Side effects, such as a new election or a removed server that keeps running."""
     refusal: ErrorInfo | None = None

@@ -190,6 +190,6 @@ export class FormController<Result = unknown> {
 }
 
 /** Waits for a frame, because the element is not yet in the document when its `ref` callback runs. */
-function scrollIntoView(element?: Element): void {
+export function scrollIntoView(element?: Element): void {
   requestAnimationFrame(() => element?.scrollIntoView({ block: "nearest" }));
 }

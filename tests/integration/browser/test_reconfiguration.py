@@ -8,6 +8,7 @@ from playwright.sync_api import StorageState, expect
 from tests.integration.browser.conftest import OpenPage
 from tests.integration.browser.demo import Demo
 from tests.integration.browser.page import Page
+from zkbridge.model.connect_string import ConnectString
 
 pytestmark = pytest.mark.thorough
 
@@ -74,3 +75,14 @@ def test_reconfigure_dialog_previews_quorum_and_changes_roles(servers_page: Page
     expect(servers_page.find(".servers", "no vote")).to_have_count(0)
     with demo.zookeeper() as client:
         assert client.get("/zookeeper/config")[0].decode().count(":participant") == 3
+
+
+def test_warning_is_in_view_on_a_phone(servers_page: Page) -> None:
+    warning = ConnectString((("zk1.example", 2181),)).advise_replacement(["zk4.example:2181", "zk5.example:2181"])
+    tab = servers_page.tab
+    tab.route("**/ensemble/preview", lambda route: route.fulfill(json=route.fetch().json() | {"warnings": [warning]}))
+    tab.set_viewport_size({"width": 390, "height": 844})
+    servers_page.button("Reconfigure…").click()
+    servers_page.find(".reconfig-members li").first.get_by_role("button", name="Remove").click()
+    expect(servers_page.find(".reconfig-warnings")).to_be_in_viewport(ratio=1)
+    tab.unroute_all(behavior="wait")

@@ -61,7 +61,7 @@ def reconfigure(admin: FormUser, **change: Any) -> list[str]:
     preview = wait_for("the preview allows the change", read_preview)
     status, result = admin.post("/api/ensemble/reconfig", change | {"version": preview["version"]})
     assert status == 200 or result["problem"]["code"] == "unknown", result
-    return ADVISED.findall(" ".join(preview["notes"]))
+    return ADVISED.findall(" ".join(preview.get("warnings", [])))
 
 
 def describe(line: str) -> Any:

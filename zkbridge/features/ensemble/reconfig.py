@@ -463,7 +463,7 @@ class ReconfigCommands:
             check_connect_string(change, self._ensemble(), self._client.session.hosts, secure=self._tls is not None),
             await self._check_acl(),
         ]
-        return msgspec.structs.replace(preview, notes=[*filter(None, warnings), *preview.notes])
+        return msgspec.structs.replace(preview, warnings=list(filter(None, warnings)))
 
     async def reconfig(self, request: Reconfigure) -> Reconfigured:
         """Apply a membership change. The request to ZooKeeper is never retried.

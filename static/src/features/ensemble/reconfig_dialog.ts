@@ -2,6 +2,7 @@
 import { Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
+import { ref } from "lit/directives/ref.js";
 import type { ReconfigPreview, Reconfigure, ServerSpec } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";
@@ -10,7 +11,7 @@ import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
 import { IntervalController } from "../../ui/clock";
 import { Dialog } from "../../ui/dialog";
-import { FormController, messageDialog, note, errorNote } from "../../ui/form";
+import { FormController, messageDialog, note, errorNote, scrollIntoView } from "../../ui/form";
 import { checkbox, type Choice, radioGroup, textField } from "../../ui/form_fields";
 import { icon } from "../../ui/icons";
 import {
@@ -159,15 +160,19 @@ export class ReconfigDialog extends Dialog {
 
   private renderPreview(preview: ReconfigPreview): TemplateResult {
     if (this.isPreviewStale) return html`<p class="reconfig-loading" aria-live="polite">Loading the preview…</p>`;
+    // The submit button is always in view, so a warning must be too, except while the user types.
+    const onAppear = this.draft?.edits.newServer ? undefined : scrollIntoView;
+    const warnings = preview.warnings?.map((text) => note("unknown", escapeInvisible(text))) ?? [];
     return html`<section class="reconfig-preview" aria-live="polite">
-      <dl>
-        ${renderQuorum("Before", preview.quorum_before)}
-        <i aria-hidden="true">${icon("i-right")}</i>
-        ${renderQuorum("After", preview.quorum_after)}
-      </dl>
-      <p>${escapeInvisible(preview.message)}.</p>
-      ${preview.notes?.map((text) => html`<p class="reconfig-note">${escapeInvisible(text)}</p>`)}
-    </section>`;
+        <dl>
+          ${renderQuorum("Before", preview.quorum_before)}
+          <i aria-hidden="true">${icon("i-right")}</i>
+          ${renderQuorum("After", preview.quorum_after)}
+        </dl>
+        <p>${escapeInvisible(preview.message)}.</p>
+        ${preview.notes?.map((text) => html`<p class="reconfig-note">${escapeInvisible(text)}</p>`)}
+      </section>
+      ${warnings.length ? html`<div class="reconfig-warnings" role="alert" ${ref(onAppear)}>${warnings}</div>` : nothing}`;
   }
 
   /** Offers to reload after a concurrent change to the configuration, or to add an unresponsive server anyway. */

@@ -162,7 +162,7 @@ async def test_acl_error_explains_how_to_grant_write_access(bridge: Bridge, ense
     assert int(await bridge.version(), 16), "the configuration must have a version if reconfigEnabled is set"
     preview = await bridge.preview(roles={"1": "observer"})
     assert preview.refusal is None
-    assert "skipACL" in preview.notes[0]
+    assert "skipACL" in preview.warnings[0]
     error = await bridge.expect_error("ensemble.reconfig", roles={"1": "observer"})
     assert error.code == "acl-denied"
     assert "does not let Zooscope write" in error.message
