@@ -347,6 +347,7 @@ def test_backups_from_before_a_wipe_are_protected_until_renamed(
                 client.set("/", b"")
 
     def take(status: int) -> Path:
+        write(0, 1)  # Otherwise, the backup would replace the previous one, which has the same content.
         result = run_backup(*source, "--output", tmp_path, "--keep", "2")
         assert result.returncode == status, result.stderr
         assert not status or all(str(path) in result.stderr for path in good)
