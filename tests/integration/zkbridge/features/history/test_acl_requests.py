@@ -10,9 +10,9 @@ import pytest
 from tests.integration.zkbridge.features.ensemble.test_outages import observing
 from tests.support.ensemble import RunningEnsemble
 from tests.support.polling import until
-from zkbridge.features.history import acl_recorder
 from zkbridge.protocol.status import AclCoverage
 from zkbridge.protocol.topics import parse_topic
+from zkbridge.zookeeper import bulk_read
 from zkbridge.zookeeper.requests import GetAclRequest
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
@@ -21,7 +21,7 @@ pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
 async def test_only_lasting_persistent_znodes_are_read_once_and_oldest_first(
     ensemble: RunningEnsemble, tmp_path: Path
 ) -> None:
-    with ensemble.client() as client, mock.patch.object(acl_recorder, "GetAclRequest", wraps=GetAclRequest) as requests:
+    with ensemble.client() as client, mock.patch.object(bulk_read, "GetAclRequest", wraps=GetAclRequest) as requests:
         for path in ("/app", "/app/older", "/app/newer"):
             client.create(path)
         async with observing(ensemble, tmp_path) as observer:
