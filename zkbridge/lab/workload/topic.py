@@ -248,14 +248,15 @@ class WorkloadView:
         next_task_number = next_sequence_number(root.cversion, root.num_children)
         created_count = max(0, next_task_number - spec.first)
         waiting = tree.names(TASKS_PATH)
-        results = tree.names(STATUS_PATH)
+        results = parse_task_numbers(tree.names(STATUS_PATH))
         ledger, ledger_complete_below = read_ledger(
             status.data, len(status.data) >= status.data_length, next_task_number
         )
         if now >= self._next_check_at:
             self._next_check_at = now + CHECK_INTERVAL_MS
             self._check(spec, next_task_number, ledger, ledger_complete_below, now)
-        done_count = ledger.done + len(results)
+        # The mirror can see the new ledger before the deletions of the same transaction.
+        done_count = ledger.done + sum(not ledger.contains(number) for number in results)
         state: Literal["creating", "finishing", "done"] = "creating"
         if spec.state == "stopped" or created_count >= spec.tasks:
             state = "done" if done_count >= created_count else "finishing"

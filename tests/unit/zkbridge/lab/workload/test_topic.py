@@ -96,6 +96,13 @@ def test_tasks_are_counted_as_waiting_assigned_or_done() -> None:
     assert sum(cluster.workload.rates) == 1
 
 
+def test_result_that_is_already_in_the_ledger_counts_once() -> None:
+    cluster = WorkloadCluster()
+    cluster.put(f"/status/{task_name(2)}", encode_json(TaskResult()))
+    cluster.put("/status", encode_json(CompletedTasks(3, 0, [(0, 2)])))
+    assert cluster.advance(1_200).workload.done == 3
+
+
 def test_dead_worker_is_listed_while_it_has_tasks() -> None:
     cluster = WorkloadCluster()
     cluster.advance(600)
