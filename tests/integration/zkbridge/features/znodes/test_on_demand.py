@@ -173,7 +173,7 @@ def test_aborted_search_stops_reading(make_ensemble: Factory) -> None:
             aborted.request("GET", "/api/search?q=missing&full_data=true", headers={"Cookie": stack.cookie})
             wait_for("the search has started", count_reads)
         # The two walks would take turns, so the first would end before the second.
-        api.get("/api/subtree", path="/large")
+        api.get("/api/search", q="absent", full_data="true")
         assert count_reads() < 2 * znode_count
 
 
