@@ -19,6 +19,7 @@ from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsembl
 from tests.support.mirror_harness import running_mirror
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import Znode
+from zkbridge.zookeeper.bulk_read import MAX_IN_FLIGHT_BYTES
 from zkbridge.zookeeper.requests import MultiRead
 
 pytestmark = pytest.mark.ensemble
@@ -113,7 +114,7 @@ async def test_initial_load_reads_the_whole_tree(ensemble: RunningEnsemble) -> N
 async def test_large_znodes_and_long_names_are_read_in_parts(
     ensemble: RunningEnsemble, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Replies stay near one megabyte, and requests stay below jute.maxbuffer."""
+    """Replies stay within the read budget, and requests stay below jute.maxbuffer."""
     replies = list[int]()
     requests = list[int]()
     original_deserialize = MultiRead.deserialize
@@ -142,17 +143,17 @@ async def test_large_znodes_and_long_names_are_read_in_parts(
             await harness.wait_until_live()
             assert len(harness.tree.names("/heavy")) == 100
             assert len(harness.tree.names("/long")) == 1_000
-            # The largest reply is the listing of /long, which ZooKeeper cannot split.
-            assert sorted(replies)[-2] <= 1.1e6
+            assert max(replies) <= MAX_IN_FLIGHT_BYTES
             assert max(requests) < 1_048_575
             assert len(replies) < 100
+            replies.clear()
             for n in range(10):
                 client.set(f"/heaviest/{n:04}", b"y" * 1_000_000)
             await harness.wait_until(
                 "all large znodes are reread",
                 lambda: all((harness.tree.get(f"/heaviest/{n:04}") or Znode()).version == 1 for n in range(10)),
             )
-            assert sorted(replies)[-2] <= 1.1e6
+            assert max(replies) <= 1.1e6  # By now, the sizes are known.
             await harness.wait_until_equal(client)
 
 
