@@ -188,7 +188,9 @@ async def read_after_unknown_outcome(user: SignedInUser, response: tuple[int, di
     status, problem = response
     assert (status, problem["problem"]["code"]) == (504, "unknown"), response
     url = url_for("/a", allow_stale="false")
-    await asyncio.to_thread(wait_for, "the bridge is live", lambda: user.send("GET", url)[0] == 200)
+    await asyncio.to_thread(
+        wait_for, "the bridge is live", lambda: user.send("GET", url)[0] == 200, explain=lambda: user.send("GET", url)
+    )
     _, znode = await asyncio.to_thread(user.send, "GET", url)
     return base64.b64decode(znode["data"]), znode["stat"]["version"]
 
@@ -243,7 +245,11 @@ async def test_lost_write_is_reported_as_unknown_and_never_sent_again(
 
 
 @pytest.mark.thorough
-async def test_write_during_a_quorum_loss_is_unknown_or_rejected(make_ensemble: Factory) -> None:
+async def test_write_during_a_quorum_loss_is_unknown_or_rejected(
+    make_ensemble: Factory, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    # On a busy machine, a sync by diff can fail many times in a row (ZOOKEEPER-4685), and two servers have no spare.
+    monkeypatch.setenv("JDK_JAVA_OPTIONS", "-Dzookeeper.forceSnapshotSync=true")
     ensemble = await asyncio.to_thread(make_ensemble, 2)
     leader = ensemble.leader()
     other = "2" if leader == "1" else "1"
@@ -255,7 +261,8 @@ async def test_write_during_a_quorum_loss_is_unknown_or_rejected(make_ensemble: 
         return "live" if status == 200 else str(response["problem"]["code"])
 
     try:
-        await asyncio.to_thread(user.send, "POST", "/api/znodes", {"path": "/a", "data": text("0")})
+        status, created = await asyncio.to_thread(user.send, "POST", "/api/znodes", {"path": "/a", "data": text("0")})
+        assert status < 300, created
         # With the follower frozen, nothing commits, so the write times out or loses its connection.
         ensemble.signal(other, signal.SIGSTOP)
         response = await start_set_data(user, "1", 0)
