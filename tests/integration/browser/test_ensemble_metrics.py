@@ -88,8 +88,8 @@ def test_election_duration_is_reported_by_new_leader(operator: Page) -> None:
     expect(operator.find("#quorum-title")).to_contain_text("2 of 3 up: can lose none")
     expect(server_row(operator, leader)).to_contain_text("its process was killed")
     operator.wait_until("another server is the leader", lambda: "quorum leader" in server_roles(operator).values())
-    # On a busy machine, more than one term can follow.
-    old_term = operator.find(".leader-term").filter(has=operator.tab.get_by_text(epoch or "", exact=True))
+    # On a busy machine, more than one term can follow. A term has a row for each bridge that observed it.
+    old_term = operator.find(".leader-term").filter(has=operator.tab.get_by_text(epoch or "", exact=True)).first
     expect(old_term).to_contain_text("Ended: its process was killed.")
     new_term = operator.find(".leader-term.is-current")
     expect(new_term).to_contain_text(re.compile(r"\d m?s\s+without\s+a\s+leader"))
