@@ -80,9 +80,10 @@ def test_reconfigure_dialog_previews_quorum_and_changes_roles(servers_page: Page
 def test_warning_is_in_view_on_a_phone(servers_page: Page) -> None:
     warning = ConnectString((("zk1.example", 2181),)).advise_replacement(["zk4.example:2181", "zk5.example:2181"])
     tab = servers_page.tab
-    tab.route("**/ensemble/preview", lambda route: route.fulfill(json=route.fetch().json() | {"warnings": [warning]}))
     tab.set_viewport_size({"width": 390, "height": 844})
-    servers_page.button("Reconfigure…").click()
+    with tab.expect_response("**/ensemble/preview") as response:
+        servers_page.button("Reconfigure…").click()
+    preview = response.value.json() | {"warnings": [warning]}
+    tab.route("**/ensemble/preview", lambda route: route.fulfill(json=preview))
     servers_page.find(".reconfig-members li").first.get_by_role("button", name="Remove").click()
     expect(servers_page.find(".reconfig-warnings")).to_be_in_viewport(ratio=1)
-    tab.unroute_all(behavior="wait")
