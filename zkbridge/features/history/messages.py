@@ -344,7 +344,7 @@ class ReadUndoable(msgspec.Struct, frozen=True, tag=True):
 
 
 class ReadDeletedValues(msgspec.Struct, frozen=True, tag=True):
-    """Read the deleted versions that undoing the recursive delete at ``first`` would not bring back."""
+    """Read the deleted versions that undoing the recursive delete at ``first`` would not restore."""
 
     path: Path
     first: Position

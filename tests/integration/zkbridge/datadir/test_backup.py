@@ -252,7 +252,7 @@ def test_restore_drill_accepts_a_private_backup_and_rejects_a_damaged_one(
 def test_retention_deletes_only_its_own_unchanged_backups(source: RunningEnsemble, tmp_path: Path) -> None:
     output = tmp_path / "backups"
     other_hosts = take_backup(source.plan.members[0].address, output)
-    renamed, in_use, truncated, linked, expired, kept = (take_backup(source.hosts, output) for _ in range(6))
+    renamed, in_use, truncated, linked, expired, retained = (take_backup(source.hosts, output) for _ in range(6))
     renamed = renamed.rename(output / "before-upgrade")
     (in_use / "version-2/log.1").touch()
     os.truncate(list_files(truncated, "snapshot")[0], 1_000)
@@ -262,7 +262,7 @@ def test_retention_deletes_only_its_own_unchanged_backups(source: RunningEnsembl
 
     newest = take_backup(source.hosts, output, "--keep", "2")
 
-    assert list_entries(output) == {other_hosts, renamed, in_use, truncated, linked, foreign, kept, newest}
+    assert list_entries(output) == {other_hosts, renamed, in_use, truncated, linked, foreign, retained, newest}
     assert not expired.exists()
     metrics = read_metrics(output)
     assert (metrics["retained"], metrics["last_run_success"]) == (2, 1)
@@ -346,7 +346,7 @@ def test_backups_from_before_a_wipe_are_protected_until_renamed(
             for _ in range(transactions):
                 client.set("/", b"")
 
-    def take(status: int) -> Path:
+    def create_backup(status: int) -> Path:
         write(0, 1)  # Otherwise, the backup would replace the previous one, which has the same content.
         result = run_backup(*source, "--output", tmp_path, "--keep", "2")
         assert result.returncode == status, result.stderr
@@ -354,23 +354,23 @@ def test_backups_from_before_a_wipe_are_protected_until_renamed(
         return Path(result.stdout.strip())
 
     write(20, 100)
-    good = [take(0) for _ in range(3)][1:]
+    good = [create_backup(0) for _ in range(3)][1:]
     last_success = read_metrics(tmp_path)["last_success_timestamp_seconds"]
     server.kill("1")
     shutil.rmtree(data / "version-2")
     server.launch("1")
     server.wait_until_serving()
     write(*((0, 200) if is_standalone else (20, 0)))
-    take(1)
+    create_backup(1)
     write(30, 200)  # The server overtakes both the zxid and the size.
-    later = [take(1) for _ in range(3)][1:]
+    later = [create_backup(1) for _ in range(3)][1:]
 
     assert list_entries(tmp_path) == {*good, *later}
     metrics = read_metrics(tmp_path)
     assert (metrics["last_run_success"], metrics["last_success_timestamp_seconds"]) == (0, last_success)
     renamed = good[0].rename(tmp_path / "before-wipe")
     shutil.rmtree(good[1])
-    assert {take(0), later[-1], renamed} == list_entries(tmp_path)
+    assert {create_backup(0), later[-1], renamed} == list_entries(tmp_path)
 
 
 @pytest.mark.parametrize("filler", [b"", b"?" * 8], ids=["truncated", "overwritten"])
@@ -456,21 +456,21 @@ def test_backups_of_a_stopped_server_replace_each_other(make_ensemble: Factory, 
     server = make_ensemble(1, standaloneEnabled="true", preAllocSize="64")
     output = tmp_path / "backups"
 
-    def take(*options: str) -> Path:
+    def create_backup(*options: str) -> Path:
         result = run_backup("--data-dir", server.home("1") / "data", "--output", output, *options)
         assert result.returncode == 0, result.stderr
         return Path(result.stdout.strip())
 
     with server.client(10) as client:
         client.create("/config", b"old")
-        earlier = take()
+        earlier = create_backup()
         client.set("/config", b"new")
         for number in range(3):
             client.create(f"/lock-{number}", ephemeral=True)
         server.stop()
-    *_, latest = (take("--keep", "2") for _ in range(3))
+    *_, latest = (create_backup("--keep", "2") for _ in range(3))
     assert list_entries(output) == {earlier, latest}
-    assert {earlier, latest, take()} == list_entries(output)
+    assert {earlier, latest, create_backup()} == list_entries(output)
 
 
 def test_backup_of_a_busy_standalone_server_equals_a_replay_of_its_logs(make_ensemble: Factory, tmp_path: Path) -> None:
