@@ -12,5 +12,5 @@
   on the time travel bar.
 - Commands: `queries`, `point_in_time`, `session_activity` and `usage` read through `visible_history`, which applies the
   current ACLs. `tree_playback` provides the tree for saved recordings.
-- Restore: `moments` finds the moment to go back to, with the queries in `moment_reader`.
+- Restore: `restore_points` finds the moment to go back to, with the queries in `restore_point_reader`.
 """

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 import duckdb
 import msgspec
 
-from zkbridge.features.history import aggregates, ephemerals, lifetimes, missing_acls, moment_reader, past_access
+from zkbridge.features.history import aggregates, ephemerals, lifetimes, missing_acls, past_access, restore_point_reader
 from zkbridge.features.history.change_tables import (
     IN_SUBTREE,
     IS_GAP,
@@ -420,24 +420,26 @@ class ChangeReader:
     def read_moment(self, request: ReadMoment) -> PastMoment:
         database = self._database
         with translate_errors(), transaction(database):
-            before = request.before or moment_reader.find_archived_position(database, request.path, request.at_ms or 0)
+            before = request.before or restore_point_reader.find_archived_position(
+                database, request.path, request.at_ms or 0
+            )
             if before is None:
                 return PastMoment(None)
             moment = self._find_moment(request.path, before, query_int(database, "FROM pruned"))
-            time_ms, gaps = moment_reader.date_change(database, moment.first)
+            time_ms, gaps = restore_point_reader.date_change(database, moment.first)
             if moment.last != moment.first:
-                gaps = sorted({*gaps, *moment_reader.date_change(database, moment.last)[1]})
+                gaps = sorted({*gaps, *restore_point_reader.date_change(database, moment.last)[1]})
             if request.at_ms is not None:
                 return PastMoment(moment.first, request.at_ms, [gap for gap in gaps if gap[0] < request.at_ms < gap[1]])
             return PastMoment(moment.first, time_ms, gaps)
 
     def read_undoable(self, request: ReadUndoable) -> UndoableChanges:
         with translate_errors(), contextlib.closing(self._database.cursor()) as database, transaction(database):
-            return moment_reader.read_undoable(database, request)
+            return restore_point_reader.read_undoable(database, request)
 
     def read_deleted_values(self, request: ReadDeletedValues) -> DeletedValues:
         with translate_errors(), contextlib.closing(self._database.cursor()) as database, transaction(database):
-            return moment_reader.read_deleted_values(database, request)
+            return restore_point_reader.read_deleted_values(database, request)
 
     def read_reach(self, request: ReadReach) -> Reach:
         """Return how far back the history reaches."""

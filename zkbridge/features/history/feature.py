@@ -20,9 +20,9 @@ from zkbridge.features.history.change_recorder import ChangeRecorder
 from zkbridge.features.history.frame_recorder import FrameRecorder
 from zkbridge.features.history.markers import MarkerCollector
 from zkbridge.features.history.messages import ReadReach
-from zkbridge.features.history.moments import MomentCommands
 from zkbridge.features.history.point_in_time import PointInTimeCommands
 from zkbridge.features.history.queries import HistoryCommands, ValueAccess
+from zkbridge.features.history.restore_points import MomentCommands
 from zkbridge.features.history.session_activity import SessionActivityCommands
 from zkbridge.features.history.tree_playback import TreePlaybackCommands
 from zkbridge.features.history.usage import UsageCommands

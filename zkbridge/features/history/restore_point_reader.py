@@ -1,4 +1,4 @@
-"""The queries behind `zkbridge.features.history.moments`. Call them in a transaction."""
+"""The queries behind `zkbridge.features.history.restore_points`. Call them in a transaction."""
 
 from __future__ import annotations
 

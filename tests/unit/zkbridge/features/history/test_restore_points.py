@@ -11,10 +11,10 @@ import pytest
 
 from tests.support.simulated_history import SimulatedHistory
 from tests.unit.zkbridge.features.history.support import create_commands, read_directly
-from zkbridge.features.history import moment_reader, moments
-from zkbridge.features.history.moments import MomentCommands
+from zkbridge.features.history import restore_point_reader, restore_points
 from zkbridge.features.history.point_in_time import build_partial_tree
 from zkbridge.features.history.queries import ValueAccess
+from zkbridge.features.history.restore_points import MomentCommands
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.editing import UNKNOWN_ACL
@@ -175,15 +175,15 @@ async def test_uncertain_acl_is_offered_only_for_unrestricted_data_in_the_comple
 async def test_omitted_routine_changes_are_reported(history: History) -> None:
     for _ in range(20):
         history.write("data", "/x/a", b"wrong")
-    assert await history.find("/x") == FoundMoment(warnings=[moments.ROUTINE_WARNING])
+    assert await history.find("/x") == FoundMoment(warnings=[restore_points.ROUTINE_WARNING])
 
 
 async def test_incomplete_search_is_reported(history: History, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(moment_reader, "MAX_RESULT_ROWS", 1)
-    monkeypatch.setattr(moments, "MAX_RECHECKED_ZNODES", 2)
-    assert await history.find(*PATHS) == FoundMoment(warnings=[moments.UNCHECKED_ACLS_WARNING])
+    monkeypatch.setattr(restore_point_reader, "MAX_RESULT_ROWS", 1)
+    monkeypatch.setattr(restore_points, "MAX_RECHECKED_ZNODES", 2)
+    assert await history.find(*PATHS) == FoundMoment(warnings=[restore_points.UNCHECKED_ACLS_WARNING])
     history.delete("/x/a", "/x/b")
-    assert await history.find("/x") == FoundMoment(warnings=[moments.TRUNCATED_WARNING])
+    assert await history.find("/x") == FoundMoment(warnings=[restore_points.TRUNCATED_WARNING])
 
 
 @pytest.mark.parametrize(("path", "is_clean"), [("/x/lock-0000000001", True), ("/x/config", False)])
