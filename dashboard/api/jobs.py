@@ -56,7 +56,7 @@ from zkbridge.common.clusters import Cluster
 from zkbridge.protocol import calls, prefixes
 from zkbridge.protocol.base import ErrorInfo, Message, Request, UnixMs, ZnodePath
 from zkbridge.protocol.editing import AclEntry, ReadZnode
-from zkbridge.protocol.history import Burst, ChangeId, FindMoment, FoundMoment, Moment
+from zkbridge.protocol.history import Burst, ChangeId, FindRestorePoint, FoundRestorePoint, RestorePoint
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import MAX_PATH_DEPTH, InvalidTopicError
 
@@ -141,7 +141,7 @@ class Report(Message, frozen=True):
     # For a filtered delete: how many of the selected znodes could be restored.
     restorable: Restorable | None = None
     # For a restore: the moment that it goes back to, or else the bursts of changes to choose from, newest first.
-    moment: Moment | None = None
+    restore_point: RestorePoint | None = None
     bursts: list[Burst] = []
     # For a restore: if values were missed, the `before` that precedes those writes.
     before_missed_write: str = ""
@@ -562,10 +562,10 @@ async def restore(request: ApiRequest, body: RestoreRequest) -> JobResponse:
             message = f"The excluded znode {path} is not in {to}."
             raise RequestError(errors.make_error("bad-path", message, "Give its full path at the destination."))
     if body.dry_run:
-        found = await _find_moment(request, body)
-        before = found.moment.before if found.moment else ""
+        found = await _find_restore_point(request, body)
+        before = found.restore_point.before if found.restore_point else ""
     else:  # Restore the state that was reviewed, even after another deletion.
-        found = FoundMoment()
+        found = FoundRestorePoint()
         reviewed = (await _get_dry_run(request, body.dry_run_id)).parameters.get("before", "")
         before = body.before if body.before and body.at is None else reviewed
     parameters = {name: value for name, value in msgspec.structs.asdict(body).items() if value is not None}
@@ -583,18 +583,22 @@ async def restore(request: ApiRequest, body: RestoreRequest) -> JobResponse:
     )
 
 
-async def _find_moment(request: ApiRequest, body: RestoreRequest) -> FoundMoment:
+async def _find_restore_point(request: ApiRequest, body: RestoreRequest) -> FoundRestorePoint:
     """Return a moment or some bursts. Raise `RequestError` if the history has neither."""
     try:
         before = body.before if body.at is None else await find_position(request, body.at)
     except RequestError as error:
         if error.info.code == "no-recording":
-            archived = await actions.query_bridge(request, calls.HISTORY_MOMENT, FindMoment(body.path, at=body.at))
-            if archived.moment:
+            archived = await actions.query_bridge(
+                request, calls.HISTORY_RESTORE_POINT, FindRestorePoint(body.path, at=body.at)
+            )
+            if archived.restore_point:
                 return archived
         raise
-    found = await actions.query_bridge(request, calls.HISTORY_MOMENT, FindMoment(body.path, before, body.at))
-    if found.moment or found.bursts:
+    found = await actions.query_bridge(
+        request, calls.HISTORY_RESTORE_POINT, FindRestorePoint(body.path, before, body.at)
+    )
+    if found.restore_point or found.bursts:
         return found
     if found.warnings:
         message = f"Zooscope cannot tell which change to undo in {body.path}."

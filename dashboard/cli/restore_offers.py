@@ -64,7 +64,7 @@ def write_alternatives(api: Api, dry_run: Json) -> None:
     if "bursts" in report:
         for warning in report.get("warnings", ()):
             note(f"Warning: {warning}")
-    if burst := report.get("moment", {}).get("burst"):
+    if burst := report.get("restore_point", {}).get("burst"):
         note(f"Warning: This keeps a burst of changes just before that moment, from {format_burst(burst)}.")
         note(f"If that was part of the accident, run: {format_command(api, dry_run, before=burst['before'])}")
     if before := report.get("before_missed_write"):

@@ -16,7 +16,7 @@ from dashboard.jobs.subtree import ZnodeItem, is_unknown_acl, join_path
 from dashboard.jobs.transfer import Decision, Transfer, TransferRules
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import Operation
-from zkbridge.protocol.history import FoundMoment, Moment
+from zkbridge.protocol.history import FoundRestorePoint, RestorePoint
 from zkbridge.protocol.znodes import get_sequence_number
 
 UncertainAcls = Literal["fail", "apply", "ignore"]
@@ -31,7 +31,7 @@ ARCHIVED_DATA_WARNING = (
     "Znodes and gaps may be missing. If the search for deleted znodes finds one, restore it separately."
 )
 
-MOMENT_IS_AMBIGUOUS = ErrorInfo(
+RESTORE_POINT_IS_AMBIGUOUS = ErrorInfo(
     "invalid-state",
     "Zooscope cannot tell which change to undo. Nothing was changed.",
     "Choose one of the listed bursts of changes, or a time.",
@@ -61,7 +61,7 @@ class Restore(Transfer):
         source: HistorySource,
         destination: str,
         rules: TransferRules,
-        found: FoundMoment,
+        found: FoundRestorePoint,
         *,
         excluded: Collection[str] = (),
         uncertain_acls: UncertainAcls = "fail",
@@ -69,7 +69,7 @@ class Restore(Transfer):
         super().__init__(context, source, destination, rules, "Restored")
         self._report.fields |= msgspec.to_builtins(found)
         if context.approved is not None:  # The job can fail while it is queued, before it inherits this report.
-            self._report.fields["moment"] = context.approved["moment"]
+            self._report.fields["restore_point"] = context.approved["restore_point"]
         self._applier.conflict_hint = "Review a new plan, which can leave out what keeps changing."
         self._excluded = frozenset(excluded)
         self._excluded_prefixes = tuple(path[:-1] for path in excluded if path.endswith("*"))
@@ -79,16 +79,16 @@ class Restore(Transfer):
         self._unknown_acl_count = 0
 
     @property
-    def _moment(self) -> Moment:
-        return msgspec.convert(self._report.fields["moment"], Moment)
+    def _restore_point(self) -> RestorePoint:
+        return msgspec.convert(self._report.fields["restore_point"], RestorePoint)
 
     def format_progress(self) -> str:
-        return super().format_progress() if "moment" in self._report.fields else "No moment was specified"
+        return super().format_progress() if "restore_point" in self._report.fields else "No moment was specified"
 
     async def _plan(self) -> str:
         self._context.partial_report = self._report  # A dry run that fails still offers other moments.
-        if "moment" not in self._report.fields:
-            raise JobFailedError(MOMENT_IS_AMBIGUOUS)
+        if "restore_point" not in self._report.fields:
+            raise JobFailedError(RESTORE_POINT_IS_AMBIGUOUS)
         source = self._source
         if await self._context.client.get_znode(source.path):
             # Reading the history makes the bridge notice ACL changes, which only the next read takes into account.
@@ -150,14 +150,16 @@ class Restore(Transfer):
         needs_choice = self._uncertain.counts and self._uncertain_acls == "fail"
         return ACLS_ARE_UNCERTAIN if needs_choice else super()._find_obstacle()
 
-    def _format_moment(self) -> str:
-        return f"{format_utc(self._moment.at)}, {format_age(self._moment.at)} ago"
+    def _format_restore_point(self) -> str:
+        return f"{format_utc(self._restore_point.at)}, {format_age(self._restore_point.at)} ago"
 
     def _format_dry_run(self, parent_operations: Sequence[Operation]) -> str:
-        return f"This restores the state of {self._format_moment()}. {super()._format_dry_run(parent_operations)}"
+        return (
+            f"This restores the state of {self._format_restore_point()}. {super()._format_dry_run(parent_operations)}"
+        )
 
     def _format_applied(self) -> str:
-        return f"{super()._format_applied()}, as of {self._format_moment()}"
+        return f"{super()._format_applied()}, as of {self._format_restore_point()}"
 
     def _format_notes(self) -> str:
         notes = super()._format_notes()
@@ -165,7 +167,7 @@ class Restore(Transfer):
             notes += (
                 f" The earlier ACL of {format_znodes(self._unknown_acl_count)} is unknown, so the current one stays."
             )
-        for start_ms, end_ms in self._moment.gaps:
+        for start_ms, end_ms in self._restore_point.gaps:
             notes += (
                 f" The state may have changed unseen in the gap from {format_utc(start_ms)} to {format_utc(end_ms)}."
             )

@@ -197,8 +197,8 @@ class PastSubtreePage(PastValues, frozen=True):
     """If values on this page were missed, the position before the first of those writes."""
 
 
-class FindMoment(Request, frozen=True):
-    """``history.moment``: find the moment to which a subtree would be restored.
+class FindRestorePoint(Request, frozen=True):
+    """``history.restore.point``: find the moment to which a subtree would be restored.
 
     ``at`` is the time from which ``before`` was derived, or else a time in the archive. Without either, the moment is
     that of a clean deletion of ``path``.
@@ -220,7 +220,7 @@ class Burst(Message, frozen=True):
     acls: int
 
 
-class Moment(Message, frozen=True):
+class RestorePoint(Message, frozen=True):
     """The state just before the change with the ID ``before``."""
 
     before: str
@@ -231,10 +231,10 @@ class Moment(Message, frozen=True):
     """If the moment is inside a burst, the part that precedes it."""
 
 
-class FoundMoment(Message, frozen=True):
-    moment: Moment | None = None
+class FoundRestorePoint(Message, frozen=True):
+    restore_point: RestorePoint | None = None
     bursts: list[Burst] = []
-    """If there is no ``moment``, the candidates, newest first."""
+    """If there is no ``restore_point``, the candidates, newest first."""
     warnings: list[str] = []
     """What the search for ``bursts`` has left out."""
 

@@ -82,8 +82,8 @@ class ChangeQueries:
         """Read a page of a subtree as it was before a change."""
         return await self._query(request, PastSubtree, SLOW_QUERY_TIMEOUT_SECONDS)
 
-    async def read_moment(self, request: messages.ReadMoment) -> messages.PastMoment:
-        return await self._query(request, messages.PastMoment, SLOW_QUERY_TIMEOUT_SECONDS)
+    async def read_restore_point(self, request: messages.ReadRestorePoint) -> messages.PastRestorePoint:
+        return await self._query(request, messages.PastRestorePoint, SLOW_QUERY_TIMEOUT_SECONDS)
 
     async def read_undoable(self, request: messages.ReadUndoable) -> messages.UndoableChanges:
         return await self._query(request, messages.UndoableChanges, SLOW_QUERY_TIMEOUT_SECONDS)

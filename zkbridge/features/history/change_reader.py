@@ -36,7 +36,7 @@ from zkbridge.features.history.messages import (
     MissingAclsOf,
     PastDirectory,
     PastLog,
-    PastMoment,
+    PastRestorePoint,
     PastSubtree,
     PastZnode,
     Position,
@@ -50,8 +50,8 @@ from zkbridge.features.history.messages import (
     ReadLog,
     ReadMissingAcls,
     ReadMissingAclsOf,
-    ReadMoment,
     ReadReach,
+    ReadRestorePoint,
     ReadSessions,
     ReadSubtree,
     ReadTreeAndChanges,
@@ -198,7 +198,7 @@ _IS_EXCLUDED = """
 """
 
 
-class _Moment(NamedTuple):
+class _ChangeRange(NamedTuple):
     """Where a subtree is read: just before ``first``. If a recursive delete began there, ``last`` is its end."""
 
     first: Position
@@ -217,7 +217,7 @@ class ChangeReader:
         self._values = tables.values
         self._past_trees = past_trees
         # Maps the path, position and horizon that the table `past_subtree` was built for to what it shows.
-        self._cached_subtree: dict[tuple[str, Position, int], _Moment] = {}
+        self._cached_subtree: dict[tuple[str, Position, int], _ChangeRange] = {}
         # The path and the two times that the table `diff` was built for.
         self._cached_diff: tuple[str, int, int] | None = None
 
@@ -381,11 +381,11 @@ class ChangeReader:
         with translate_errors(), transaction(self._database):
             key = path, request.before, query_int(self._database, "FROM pruned")
             # An error rolls the table back, so it counts as cached only once the page has been read.
-            moment = self._cached_subtree.get(key) if request.after else None
+            change_range = self._cached_subtree.get(key) if request.after else None
             self._cached_subtree = {}
-            moment = moment or self._build_past_subtree(*key)
-            before = moment.first
-            if moment.is_incomplete and not request.include_archive:
+            change_range = change_range or self._build_past_subtree(*key)
+            before = change_range.first
+            if change_range.is_incomplete and not request.include_archive:
                 return PastSubtree([], before, has_more=False, is_incomplete=True)
             on_page = "path > ?"
             if request.depth is not None:
@@ -405,33 +405,39 @@ class ChangeReader:
             query = _SELECT_SEQUENCE_COUNTERS.format(hashes=format_hashes(znode.path for znode in znodes))
             counters = dict(self._database.execute(query, [before[0]]).fetchall())
             znodes = [msgspec.structs.replace(znode, sequence_counter=counters.get(znode.path, 0)) for znode in znodes]
-            self._cached_subtree = {key: moment}
-            return PastSubtree(znodes, before, has_more or len(znodes) < len(records), moment.is_incomplete)
+            self._cached_subtree = {key: change_range}
+            return PastSubtree(znodes, before, has_more or len(znodes) < len(records), change_range.is_incomplete)
 
-    def _build_past_subtree(self, path: str, before: Position, horizon_zxid: int) -> _Moment:
-        moment = self._find_moment(path, before, horizon_zxid)
+    def _build_past_subtree(self, path: str, before: Position, horizon_zxid: int) -> _ChangeRange:
+        change_range = self._find_change_range(path, before, horizon_zxid)
         where, values = ("kind <> 'gap'", {}) if path == "/" else (IN_SUBTREE, bind_path(path))
-        existing = lifetimes.select_existing(max(moment.first[0], horizon_zxid))
-        values |= {"first": to_key(moment.first), "last": to_key(moment.last), "horizon": horizon_zxid or -1}
+        existing = lifetimes.select_existing(max(change_range.first[0], horizon_zxid))
+        values |= {
+            "first": to_key(change_range.first),
+            "last": to_key(change_range.last),
+            "horizon": horizon_zxid or -1,
+        }
         self._database.execute(_CREATE_PAST_SUBTREE.format(where=where, existing=existing), values)
-        self._database.execute(_MARK_UNCERTAIN_ACLS, {"zxid": moment.first[0], "first": values["first"]})
-        return moment
+        self._database.execute(_MARK_UNCERTAIN_ACLS, {"zxid": change_range.first[0], "first": values["first"]})
+        return change_range
 
-    def read_moment(self, request: ReadMoment) -> PastMoment:
+    def read_restore_point(self, request: ReadRestorePoint) -> PastRestorePoint:
         database = self._database
         with translate_errors(), transaction(database):
             before = request.before or restore_point_reader.find_archived_position(
                 database, request.path, request.at_ms or 0
             )
             if before is None:
-                return PastMoment(None)
-            moment = self._find_moment(request.path, before, query_int(database, "FROM pruned"))
-            time_ms, gaps = restore_point_reader.date_change(database, moment.first)
-            if moment.last != moment.first:
-                gaps = sorted({*gaps, *restore_point_reader.date_change(database, moment.last)[1]})
+                return PastRestorePoint(None)
+            change_range = self._find_change_range(request.path, before, query_int(database, "FROM pruned"))
+            time_ms, gaps = restore_point_reader.date_change(database, change_range.first)
+            if change_range.last != change_range.first:
+                gaps = sorted({*gaps, *restore_point_reader.date_change(database, change_range.last)[1]})
             if request.at_ms is not None:
-                return PastMoment(moment.first, request.at_ms, [gap for gap in gaps if gap[0] < request.at_ms < gap[1]])
-            return PastMoment(moment.first, time_ms, gaps)
+                return PastRestorePoint(
+                    change_range.first, request.at_ms, [gap for gap in gaps if gap[0] < request.at_ms < gap[1]]
+                )
+            return PastRestorePoint(change_range.first, time_ms, gaps)
 
     def read_undoable(self, request: ReadUndoable) -> UndoableChanges:
         with translate_errors(), contextlib.closing(self._database.cursor()) as database, transaction(database):
@@ -584,7 +590,7 @@ class ChangeReader:
             gaps = self._database.execute(query).fetchall()
             return Differences(pairs, has_more or len(pairs) < len(records), since_ms, gaps)
 
-    def _find_moment(self, path: str, before: Position, horizon_zxid: int) -> _Moment:
+    def _find_change_range(self, path: str, before: Position, horizon_zxid: int) -> _ChangeRange:
         """Go back to the start of the recursive delete of ``path``, if the change at ``before`` deleted it."""
         zxid, number = before
         horizon = (horizon_zxid, GAP_NUMBER) if horizon_zxid else (-1, 0)
@@ -594,7 +600,7 @@ class ChangeReader:
             WHERE {IS_PATH} AND kind = 'deleted' AND zxid = {zxid:d} AND {number:d} IN (0, number)"""
         ((root_number,),) = self._database.execute(query, bind_path(path)).fetchall()
         if root_number is None:
-            return _Moment(before, before, is_incomplete=before < horizon)
+            return _ChangeRange(before, before, is_incomplete=before < horizon)
         last = zxid, root_number
         values = bind_path(path) | {"last": to_key(last), "horizon": horizon_zxid, "pause": MAX_DELETION_PAUSE_MS}
         series = self._database.execute(_SELECT_FIRST_DELETION, values).fetchall()
@@ -607,7 +613,7 @@ class ChangeReader:
         )
         if before < first:  # The transaction did more than delete, so show the tree before all of it.
             first = last = before
-        return _Moment(first, last, first < horizon or is_cut_off)
+        return _ChangeRange(first, last, first < horizon or is_cut_off)
 
     def read_write_stats(self, request: ReadWriteStats) -> WriteStats:
         """Aggregate the writes in a time range by subtree."""

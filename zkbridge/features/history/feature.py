@@ -22,7 +22,7 @@ from zkbridge.features.history.markers import MarkerCollector
 from zkbridge.features.history.messages import ReadReach
 from zkbridge.features.history.point_in_time import PointInTimeCommands
 from zkbridge.features.history.queries import HistoryCommands, ValueAccess
-from zkbridge.features.history.restore_points import MomentCommands
+from zkbridge.features.history.restore_points import RestorePointCommands
 from zkbridge.features.history.session_activity import SessionActivityCommands
 from zkbridge.features.history.tree_playback import TreePlaybackCommands
 from zkbridge.features.history.usage import UsageCommands
@@ -158,7 +158,7 @@ class HistoryFeature:
         access = ValueAccess(history, hidden, partial(self._recheck_acls, connection), connection.session.deadline)
         for commands in (
             HistoryCommands(history, access),
-            MomentCommands(history, access, tree),
+            RestorePointCommands(history, access, tree),
             PointInTimeCommands(history, access, applications.create_detector, applications.get_session_name),
             TreePlaybackCommands(history, access, applications.create_detector, applications.get_session_name),
             UsageCommands(history, tree, hidden, get_latest_time, sessions.known_sessions, self._context.chroot),

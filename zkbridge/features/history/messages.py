@@ -327,7 +327,7 @@ class ReadSubtree(msgspec.Struct, frozen=True, tag=True):
     include_archive: bool = False
 
 
-class ReadMoment(msgspec.Struct, frozen=True, tag=True):
+class ReadRestorePoint(msgspec.Struct, frozen=True, tag=True):
     """Find out which moment `ReadSubtree` shows for ``before``, or else for a time in the archive."""
 
     path: Path
@@ -494,7 +494,7 @@ Request = (
     | ReadTreeAndChanges
     | ReadAccess
     | ReadReach
-    | ReadMoment
+    | ReadRestorePoint
     | ReadUndoable
     | ReadDeletedValues
 )
@@ -625,8 +625,8 @@ class PastSubtree(msgspec.Struct, frozen=True, tag=True):
     is_incomplete: bool = False
 
 
-class PastMoment(msgspec.Struct, frozen=True, tag=True):
-    """The response to `ReadMoment`. ``first`` is `PastSubtree.before`, or None if the time is not in the archive."""
+class PastRestorePoint(msgspec.Struct, frozen=True, tag=True):
+    """The response to `ReadRestorePoint`. ``first`` is `PastSubtree.before`, or None if the archive lacks the time."""
 
     first: Position | None
     time_ms: int = 0
@@ -868,7 +868,7 @@ Response = (
     | TreeAndChanges
     | AccessList
     | Reach
-    | PastMoment
+    | PastRestorePoint
     | UndoableChanges
     | DeletedValues
     | MissingAcls

@@ -271,8 +271,8 @@ def _handle_read(store: ChangeStore, request: messages.Request) -> messages.Resp
             return store.reader.read(request)
         case ReadSubtree():
             return store.reader.read_subtree(request)
-        case messages.ReadMoment():
-            return store.reader.read_moment(request)
+        case messages.ReadRestorePoint():
+            return store.reader.read_restore_point(request)
         case ReadLatestStates():
             return store.reader.read_latest(request)
         case ReadDirectory():

@@ -1,4 +1,4 @@
-"""The ``history.moment`` command, which says to which moment a subtree would be restored, or lists the candidates."""
+"""The ``history.restore.point`` command, which finds the restore point of a subtree, or lists the candidates."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from zkbridge.mirror.tree import Tree
 from zkbridge.model.znode import join, name_of, parent_of
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Path
-from zkbridge.protocol.history import Burst, FindMoment, FoundMoment, Moment
+from zkbridge.protocol.history import Burst, FindRestorePoint, FoundRestorePoint, RestorePoint
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.storage.config import DAY_MS
 
@@ -39,32 +39,32 @@ TRUNCATED_WARNING = "There are too many changes to check. To undo earlier ones, 
 UNCHECKED_ACLS_WARNING = "There are too many znodes to check for ACL changes. To undo those, name a time (--at)."
 
 
-class MomentCommands:
+class RestorePointCommands:
     def __init__(self, history: VisibleHistory, access: ValueAccess, tree: Tree) -> None:
         self._history = history
         self._access = access
         self._tree = tree
 
     def register(self, dispatcher: Dispatcher) -> None:
-        dispatcher.register(calls.HISTORY_MOMENT, self.find)
+        dispatcher.register(calls.HISTORY_RESTORE_POINT, self.find)
 
-    async def find(self, request: FindMoment) -> FoundMoment:
+    async def find(self, request: FindRestorePoint) -> FoundRestorePoint:
         path = request.path
         validate_recorded_path(path)
         if request.before or request.at is not None:
-            return FoundMoment(await self._describe(request))
+            return FoundRestorePoint(await self._describe(request))
         warnings = set() if await self._recheck(path) else {UNCHECKED_ACLS_WARNING}
-        if moment := await self._find_clean_deletion(path):
-            return FoundMoment(moment)
+        if restore_point := await self._find_clean_deletion(path):
+            return FoundRestorePoint(restore_point)
         bursts = [burst async for burst in self._iterate_bursts(ReadUndoable(path), warnings)]
         earlier = sorted(bursts[LATEST_BURST_COUNT:], key=lambda burst: -burst.deleted - burst.overwritten - burst.acls)
         listed = bursts[:LATEST_BURST_COUNT] + earlier[:LARGEST_BURST_COUNT]
-        return FoundMoment(bursts=sorted(listed, key=lambda burst: -burst.at), warnings=sorted(warnings))
+        return FoundRestorePoint(bursts=sorted(listed, key=lambda burst: -burst.at), warnings=sorted(warnings))
 
-    async def _describe(self, request: FindMoment) -> Moment | None:
+    async def _describe(self, request: FindRestorePoint) -> RestorePoint | None:
         before = await find_before(self._history, request.before)
         at_ms = None if request.at is None else int(request.at)
-        past = await self._history.read_moment(messages.ReadMoment(request.path, before, at_ms))
+        past = await self._history.read_restore_point(messages.ReadRestorePoint(request.path, before, at_ms))
         if past.first is None:
             return None
         query = ReadUndoable(request.path, past.time_ms - BURST_SEARCH_MS, past.first)
@@ -72,7 +72,7 @@ class MomentCommands:
             burst = await anext(bursts, None)
         if burst and past.time_ms - burst.until > MAX_BURST_PAUSE_MS:
             burst = None
-        return Moment(request.before or format_position(*past.first), past.time_ms, list(past.gaps), burst)
+        return RestorePoint(request.before or format_position(*past.first), past.time_ms, list(past.gaps), burst)
 
     async def _recheck(self, root: Path) -> bool:
         """Catch up with the top of the subtree, because no watch reports an ACL change. Return whether that was all."""
@@ -85,18 +85,18 @@ class MomentCommands:
             raise CommandError("not-live", message, "Try again when Zooscope has reconnected.")
         return len(paths) < MAX_RECHECKED_ZNODES
 
-    async def _find_clean_deletion(self, path: Path) -> Moment | None:
+    async def _find_clean_deletion(self, path: Path) -> RestorePoint | None:
         """Return the moment before the deletion of ``path``, unless the user could mean another one."""
         query = ReadChanges(path, kind="deleted", latest=True, limit=1, include_data=False, include_archive=True)
         rows = (await self._history.read(query)).rows
         if not rows or path in self._tree or self._access.hidden.hides(path):
             return None
-        past = await self._history.read_moment(messages.ReadMoment(path, (rows[0].zxid, rows[0].number)))
+        past = await self._history.read_restore_point(messages.ReadRestorePoint(path, (rows[0].zxid, rows[0].number)))
         assert past.first is not None
         deletions = messages.ReadDeletedValues(path, past.first, past.time_ms - DAY_MS)
         if past.gaps or not await self._history.are_deleted_values_equal(deletions):
             return None
-        return Moment(format_change_id(rows[0]), past.time_ms)
+        return RestorePoint(format_change_id(rows[0]), past.time_ms)
 
     async def _iterate_bursts(self, query: ReadUndoable, warnings: set[str]) -> AsyncGenerator[Burst]:
         """Yield the bursts whose start is known, newest first. Add what is left out to ``warnings``."""

@@ -126,8 +126,8 @@ class VisibleHistory:
         (access,) = await self._read_access([(query.path, LAST_POSITION)])
         return result if access.shows_name else replace(result, writes=0, unattributed_writes=0, sessions=[])
 
-    async def read_moment(self, query: messages.ReadMoment) -> messages.PastMoment:
-        return await self._queries.read_moment(query)
+    async def read_restore_point(self, query: messages.ReadRestorePoint) -> messages.PastRestorePoint:
+        return await self._queries.read_restore_point(query)
 
     async def iterate_undoable(self, query: messages.ReadUndoable) -> AsyncGenerator[messages.UndoableChanges]:
         """Yield the result in parts, because checking all of it can take seconds."""

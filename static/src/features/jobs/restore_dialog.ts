@@ -138,8 +138,8 @@ export class RestoreDialog extends Dialog {
 
   protected override render(): TemplateResult {
     const { dryRun, report, writeCount } = this;
-    const fields = html`${pathHeading("Restore", this.path)} ${this.renderMomentFields()} ${this.renderMoment()}
-      ${this.renderSummary()} ${this.renderExclusionField()} ${this.renderUncertainAcls()}
+    const fields = html`${pathHeading("Restore", this.path)} ${this.renderRestorePointFields()}
+      ${this.renderRestorePoint()} ${this.renderSummary()} ${this.renderExclusionField()} ${this.renderUncertainAcls()}
       ${this.writeOptions.renderAclChoices()} ${renderCounterWarning(report)}
       ${dryRun ? renderWriteWarnings([dryRun]) : nothing}
       <details ?open=${this.areOptionsOpen}>
@@ -162,8 +162,8 @@ export class RestoreDialog extends Dialog {
       .filter(({ status }) => status === "conflict")
       .flatMap((difference) => resolveDifferencePath(job, difference) ?? []);
     const review = (excluded: string[]): void => {
-      const moment = job.report?.moment ? { before: job.report.moment.before, at: null } : {};
-      const dialog = new RestoreDialog(this.path, { ...this.choices, ...moment, exclude: excluded });
+      const restorePoint = job.report?.restore_point ? { before: job.report.restore_point.before, at: null } : {};
+      const dialog = new RestoreDialog(this.path, { ...this.choices, ...restorePoint, exclude: excluded });
       dialog.writeOptions.set(this.writeOptions.values);
       this.services.dialogs.open(dialog);
     };
@@ -174,9 +174,9 @@ export class RestoreDialog extends Dialog {
   };
 
   /** Another moment has other ACLs, so the choice about them is dropped. */
-  private chooseMoment(moment: { before: string } | { at: number }): void {
-    this.choices = { exclude: this.choices.exclude ?? [], ...moment };
-    if ("before" in moment) this.enteredTime = "";
+  private chooseRestorePoint(restorePoint: { before: string } | { at: number }): void {
+    this.choices = { exclude: this.choices.exclude ?? [], ...restorePoint };
+    if ("before" in restorePoint) this.enteredTime = "";
   }
 
   private formatTime(timeMs: number): string {
@@ -184,14 +184,14 @@ export class RestoreDialog extends Dialog {
     return `${formatExactTime(timeMs, serverNow)} (${formatTimeAgo(serverNow - timeMs)})`;
   }
 
-  private renderMomentFields(): TemplateResult {
+  private renderRestorePointFields(): TemplateResult {
     const options = this.bursts.map((burst) => ({
       value: burst.before,
       label: this.formatTime(burst.at),
       description: formatBurst(burst),
     }));
     const bursts = radioGroup("burst", "Restore to just before", this.choices.before ?? "", options, (before) =>
-      this.chooseMoment({ before }),
+      this.chooseRestorePoint({ before }),
     );
     const at = fromInputValue(this.enteredTime);
     const time = textField({
@@ -199,7 +199,7 @@ export class RestoreDialog extends Dialog {
       type: "datetime-local",
       value: this.enteredTime,
       hint: this.hasUnusedTime
-        ? renderLink("Preview this time", () => this.chooseMoment({ at }))
+        ? renderLink("Preview this time", () => this.chooseRestorePoint({ at }))
         : "To restore to another moment.",
       onInput: (value) => (this.enteredTime = value),
     });
@@ -207,12 +207,12 @@ export class RestoreDialog extends Dialog {
     return html`${options.length ? bursts : nothing} ${warnings} ${time}`;
   }
 
-  private renderMoment(): TemplateResult | typeof nothing {
-    const { moment, before_missed_write: beforeMissedWrite } = this.latestJob?.report ?? {};
-    if (!moment) return nothing;
-    const { at, gaps = [], burst } = moment;
+  private renderRestorePoint(): TemplateResult | typeof nothing {
+    const { restore_point: restorePoint, before_missed_write: beforeMissedWrite } = this.latestJob?.report ?? {};
+    if (!restorePoint) return nothing;
+    const { at, gaps = [], burst } = restorePoint;
     const offer = (text: string, label: string, before: string) =>
-      note(WARNING_TONE, html`${text} ${renderLink(label, () => this.chooseMoment({ before }))}`);
+      note(WARNING_TONE, html`${text} ${renderLink(label, () => this.chooseRestorePoint({ before }))}`);
     const notes = gaps.map((gap) => {
       const period = gap.map((timeMs) => formatExactTime(Number(timeMs), this.view.serverNow)).join(" to ");
       return note(WARNING_TONE, `The state may have changed unseen in the gap from ${period}.`);

@@ -5,11 +5,11 @@ import { fromInputValue } from "../../../src/format/time_zone";
 import { waitFor } from "../../support/clock";
 import { createJob, OperatorPage } from "./support";
 
-const MOMENT = { before: "9-0", at: 1_700_000_000_000 };
+const RESTORE_POINT = { before: "9-0", at: 1_700_000_000_000 };
 
 async function openRestoreDialog(fields: Partial<Report>) {
   const requests: unknown[] = [];
-  const report = { counts: { create: 1 }, differences: [], truncated: false, moment: MOMENT, ...fields };
+  const report = { counts: { create: 1 }, differences: [], truncated: false, restore_point: RESTORE_POINT, ...fields };
   const page = await OperatorPage.create(({ pathname, body }) =>
     pathname === "/api/jobs/restore" ? { job: createJob({ id: `job-${requests.push(body)}`, report }) } : undefined,
   );
@@ -21,7 +21,7 @@ async function openRestoreDialog(fields: Partial<Report>) {
 
 it("names a gap, and offers the moment before a missed write", async () => {
   const { page, requests } = await openRestoreDialog({
-    moment: { ...MOMENT, gaps: [[1, 2]] },
+    restore_point: { ...RESTORE_POINT, gaps: [[1, 2]] },
     before_missed_write: "7-0",
   });
   expect(page.text()).toContain("changed unseen in the gap");

@@ -16,7 +16,7 @@ from dashboard.jobs.transfer import TransferRules
 from tests.unit.dashboard.jobs.fake_tree import FakeTree
 from tests.unit.dashboard.jobs.support import READ_ONLY, PlannedJob, failure_code
 from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, AclEntry, Operation, SubtreeEntry
-from zkbridge.protocol.history import FoundMoment, Moment, PastSubtreePage
+from zkbridge.protocol.history import FoundRestorePoint, PastSubtreePage, RestorePoint
 
 ENTRY = SubtreeEntry("/a", "persistent", 0, -1, "", "0x5", data=b"old", acl=list(OPEN_ACL))
 
@@ -32,7 +32,7 @@ class TreeWithHistory(FakeTree):
 
 def make_restore(tree: FakeTree, to: str = "/a", *, acl: bool = True, **choices: Any) -> PlannedJob:
     source = HistorySource(BridgeClient(tree), "/a", "0xffff", acl=acl)
-    found = FoundMoment(Moment("0xffff", 60_000, [(60_000, 120_000)]))
+    found = FoundRestorePoint(RestorePoint("0xffff", 60_000, [(60_000, 120_000)]))
     return PlannedJob(tree, Restore, source, to, TransferRules("overwrite", acl=acl), found, **choices)
 
 
@@ -62,7 +62,7 @@ async def test_dry_run_warns_about_data_that_is_for_admins_only(
 async def test_preview_and_result_name_the_moment_and_its_gap() -> None:
     job = make_restore(TreeWithHistory())
     for outcome in (await job.plan(), await job.run()):
-        assert outcome.report["moment"]["before"] == "0xffff"
+        assert outcome.report["restore_point"]["before"] == "0xffff"
         assert re.search(r"1970-01-01T00:01:00Z, \S+ days ago.* gap .*00:02:00Z", outcome.message)
 
 

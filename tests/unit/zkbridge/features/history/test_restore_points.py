@@ -14,11 +14,11 @@ from tests.unit.zkbridge.features.history.support import create_commands, read_d
 from zkbridge.features.history import restore_point_reader, restore_points
 from zkbridge.features.history.point_in_time import build_partial_tree
 from zkbridge.features.history.queries import ValueAccess
-from zkbridge.features.history.restore_points import MomentCommands
+from zkbridge.features.history.restore_points import RestorePointCommands
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.editing import UNKNOWN_ACL
-from zkbridge.protocol.history import FindMoment, FoundMoment, PastSubtreePage, ReadPastSubtree
+from zkbridge.protocol.history import FindRestorePoint, FoundRestorePoint, PastSubtreePage, ReadPastSubtree
 from zkbridge.storage.config import DAY_MS
 
 PATHS = ("/x", "/x/a", "/x/b")
@@ -36,15 +36,15 @@ class History(SimulatedHistory):
             self.write("deleted", path, **fields)
         self.running_ms += pause_ms
 
-    async def find(self, *existing: str, **request: Any) -> FoundMoment:
+    async def find(self, *existing: str, **request: Any) -> FoundRestorePoint:
         async def recheck(paths: Collection[str]) -> bool:
             return True
 
         self.flush()
         tree = build_partial_tree(dict.fromkeys(("/", *existing), Znode()))
         visible = read_directly(self.store, tree)
-        return await MomentCommands(visible, ValueAccess(visible, NO_FILTER, recheck), tree).find(
-            FindMoment("/x", **request)
+        return await RestorePointCommands(visible, ValueAccess(visible, NO_FILTER, recheck), tree).find(
+            FindRestorePoint("/x", **request)
         )
 
     async def read_page(self, before: str) -> PastSubtreePage:
@@ -76,8 +76,8 @@ async def test_deletion_is_clean_if_all_values_of_the_day_return(
     history.delete(*PATHS)
     if is_archived:
         history.evict()
-    assert bool((await history.find()).moment) == is_clean
-    assert (await history.find("/x")).moment is None
+    assert bool((await history.find()).restore_point) == is_clean
+    assert (await history.find("/x")).restore_point is None
 
 
 async def test_deletion_in_two_steps_is_two_bursts(history: History) -> None:
@@ -93,8 +93,8 @@ async def test_change_inside_a_burst_offers_its_start(history: History) -> None:
     history.write("created", "/x/a", b"placeholder")
     history.delete(*PATHS)
     (burst,) = (await history.find()).bursts
-    assert (await history.find(before=hex(history.zxid))).moment.burst.before == burst.before
-    assert (await history.find(before=burst.before)).moment.burst is None
+    assert (await history.find(before=hex(history.zxid))).restore_point.burst.before == burst.before
+    assert (await history.find(before=burst.before)).restore_point.burst is None
     assert await history.read(burst.before) == GOOD
 
 
@@ -102,8 +102,8 @@ async def test_deletion_in_a_gap_asks_and_names_the_gap(history: History) -> Non
     gap = (history.now_ms - 50_000, history.now_ms)
     history.delete(*PATHS, since_ms=gap[0], is_exact=False)
     (burst,) = (await history.find()).bursts
-    moment = (await history.find(before=burst.before)).moment
-    assert (moment.at, moment.gaps) == (gap[0], [gap])
+    restore_point = (await history.find(before=burst.before)).restore_point
+    assert (restore_point.at, restore_point.gaps) == (gap[0], [gap])
 
 
 async def test_routine_and_later_changes_do_not_hide_an_accident(history: History) -> None:
@@ -125,9 +125,9 @@ async def test_changes_under_an_unreadable_znode_are_not_counted(history: Histor
     for _ in range(20):
         history.write("data", "/x/vault/unseen", b"")
     history.delete("/x/vault/unseen")
-    assert await history.find("/x") == FoundMoment()
+    assert await history.find("/x") == FoundRestorePoint()
     history.delete(*PATHS, "/x/vault")
-    assert (await history.find()).moment
+    assert (await history.find()).restore_point
 
 
 async def test_restricted_value_cannot_be_guessed(history: History) -> None:
@@ -135,7 +135,7 @@ async def test_restricted_value_cannot_be_guessed(history: History) -> None:
     history.delete(*PATHS)
     history.deploy()
     history.delete(*PATHS)
-    assert (await history.find()).moment is None
+    assert (await history.find()).restore_point is None
 
 
 async def test_time_in_the_archive_selects_only_versions_that_enclose_it(history: History) -> None:
@@ -146,16 +146,16 @@ async def test_time_in_the_archive_selects_only_versions_that_enclose_it(history
     history.evict()
     history.store.reader._database.execute("DELETE FROM archive WHERE name = 'a' AND data = 'second'")
     for age_ms, expected in ((150_000, GOOD), (90_000, {"/x": b"second", "/x/a": None, "/x/b": b"second"})):
-        assert await history.read((await history.find(at=history.now_ms - age_ms)).moment.before) == expected
+        assert await history.read((await history.find(at=history.now_ms - age_ms)).restore_point.before) == expected
     assert await history.read((await history.find("/x")).bursts[-1].before) == GOOD
-    assert (await history.find(at=history.now_ms)).moment is None
+    assert (await history.find(at=history.now_ms)).restore_point is None
 
 
 async def test_missed_value_offers_the_moment_before_its_write_and_the_deletion(history: History) -> None:
     history.delete("/x/a", "/x/b", pause_ms=1)
     history.write("data", "/x", missing="overwritten")
     history.delete("/x")
-    assert (await history.find()).moment is None
+    assert (await history.find()).restore_point is None
     page = await history.read_page(hex(history.zxid))
     assert page.entries[0].unreadable
     assert await history.read(page.before_missed_write) == GOOD
@@ -175,15 +175,15 @@ async def test_uncertain_acl_is_offered_only_for_unrestricted_data_in_the_comple
 async def test_omitted_routine_changes_are_reported(history: History) -> None:
     for _ in range(20):
         history.write("data", "/x/a", b"wrong")
-    assert await history.find("/x") == FoundMoment(warnings=[restore_points.ROUTINE_WARNING])
+    assert await history.find("/x") == FoundRestorePoint(warnings=[restore_points.ROUTINE_WARNING])
 
 
 async def test_incomplete_search_is_reported(history: History, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(restore_point_reader, "MAX_RESULT_ROWS", 1)
     monkeypatch.setattr(restore_points, "MAX_RECHECKED_ZNODES", 2)
-    assert await history.find(*PATHS) == FoundMoment(warnings=[restore_points.UNCHECKED_ACLS_WARNING])
+    assert await history.find(*PATHS) == FoundRestorePoint(warnings=[restore_points.UNCHECKED_ACLS_WARNING])
     history.delete("/x/a", "/x/b")
-    assert await history.find("/x") == FoundMoment(warnings=[restore_points.TRUNCATED_WARNING])
+    assert await history.find("/x") == FoundRestorePoint(warnings=[restore_points.TRUNCATED_WARNING])
 
 
 @pytest.mark.parametrize(("path", "is_clean"), [("/x/lock-0000000001", True), ("/x/config", False)])
@@ -191,4 +191,4 @@ async def test_lock_that_was_never_read_is_no_accident(history: History, path: s
     history.write("created", path, missing="overwritten")
     history.delete(path)
     history.delete(*PATHS)
-    assert ((await history.find()).moment is not None) == is_clean
+    assert ((await history.find()).restore_point is not None) == is_clean
