@@ -17,7 +17,7 @@ from zkbridge.features.history.rows import HIDDEN_DIGEST_JSON, encode_acl_json
 from zkbridge.features.znodes.subtree_reader import ACL_READ_BATCH_SIZE
 from zkbridge.mirror.mirror import Mirror
 from zkbridge.mirror.tree import Tree
-from zkbridge.model.znode import PackedZnode, join, unpack
+from zkbridge.model.znode import PackedZnode, unpack
 from zkbridge.protocol.base import CommandError, Path
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.history import CheckRestorable, RecordAcls, RecordedAcls, Restorable
@@ -91,10 +91,9 @@ class AclRecorder:
             return Restorable(missing_count=None)
         paths = {path for path in request.paths if (znode := self._tree.get(path)) and not znode.session}
         # An unreadable znode may have been written unseen.
-        if readable := [path for path in paths if path not in self._tree.unreadable]:
-            rows = await self._recorder.queries.read_last_writes(readable)
-            paths -= {join(row.parent, row.name) for row in rows if not row.missing}
-        return Restorable(len(paths))
+        readable = [path for path in paths if path not in self._tree.unreadable]
+        recorded_count = await self._recorder.queries.count_recorded_values(readable) if readable else 0
+        return Restorable(len(paths) - recorded_count)
 
     async def record_now(self, request: RecordAcls) -> RecordedAcls:
         """Handle ``history.acls``."""

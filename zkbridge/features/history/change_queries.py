@@ -25,7 +25,6 @@ from zkbridge.features.history.messages import (
     ReadSubtree,
     ReadTreeAndChanges,
     ReadWriteStats,
-    Row,
     SessionList,
     TreeAndChanges,
     WriteStats,
@@ -141,8 +140,8 @@ class ChangeQueries:
     async def read_missing_acls_of(self, request: messages.ReadMissingAclsOf) -> list[messages.RowAcl]:
         return (await self._query(request, messages.MissingAclsOf)).rows
 
-    async def read_last_writes(self, paths: list[Path]) -> list[Row]:
-        return (await self._query(messages.ReadLastWrites(paths), ChangePage)).rows
+    async def count_recorded_values(self, paths: list[Path]) -> int:
+        return (await self._query(messages.CountRecordedValues(paths), messages.ValueCount)).count
 
     async def fill_acls(self, rows: list[messages.RowAcl]) -> None:
         await self._query(messages.FillAcls(rows), object, SLOW_QUERY_TIMEOUT_SECONDS)

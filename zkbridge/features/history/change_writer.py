@@ -155,10 +155,17 @@ class ChangeWriter:
             )
 
     def read_last_writes(self, paths: Sequence[str]) -> ChangePage:
-        parents = format_hashes(set(map(parent_of, paths)))
-        where = _IS_LAST_WRITE.format(paths=f"parent_hash IN ({parents}) AND path_hash IN ({format_hashes(paths)})")
+        where = _IS_LAST_WRITE.format(paths=_match_hashes(paths))
         wanted = set(paths)
         return ChangePage([row for row in self._read_without_values(where) if join(row.parent, row.name) in wanted])
+
+    def count_recorded_values(self, paths: Sequence[str]) -> int:
+        """Unlike `read_last_writes`, read few columns, and only once: a large deletion asks about every znode."""
+        query = f"""SELECT path(parent, name) FROM changes
+            WHERE kind IN ('created', 'data', 'deleted') AND {_match_hashes(paths)}
+            GROUP BY parent, name HAVING arg_max(kind <> 'deleted' AND missing = '', sort_key(zxid, number))"""
+        with translate_errors():
+            return len({path for (path,) in self._database.execute(query).fetchall()}.intersection(paths))
 
     def read_unreadable_writes(self, after: Position) -> ChangePage:
         where = _match_current(f"missing = 'was-unreadable' AND sort_key(zxid, number) > sort_key{after}")
@@ -228,6 +235,11 @@ class ChangeWriter:
             stored_rows[index] = msgspec.structs.replace(rows[index], data=digest, size=len(value))
             self.added_bytes += len(value)
         return stored_rows
+
+
+def _match_hashes(paths: Sequence[str]) -> str:
+    """Return a condition for the rows of these paths. It also matches other paths with the same hashes."""
+    return f"parent_hash IN ({format_hashes(set(map(parent_of, paths)))}) AND path_hash IN ({format_hashes(paths)})"
 
 
 def _match_current(where: str) -> str:

@@ -185,6 +185,16 @@ class ReadLastWrites(msgspec.Struct, frozen=True, tag=True):
     paths: list[Path]
 
 
+class CountRecordedValues(msgspec.Struct, frozen=True, tag=True):
+    """Count those of these znodes that exist, and whose last value was recorded. The response is a `ValueCount`."""
+
+    paths: list[Path]
+
+
+class ValueCount(msgspec.Struct, frozen=True, tag=True):
+    count: int
+
+
 class ReadUnreadableWrites(msgspec.Struct, frozen=True, tag=True):
     """Like `ReadLastWrites`, for a page of the znodes whose value was unreadable, in order of position."""
 
@@ -481,6 +491,7 @@ Request = (
     | ReadMissingAclsOf
     | ReadRowsToBackfill
     | ReadLastWrites
+    | CountRecordedValues
     | ReadUnreadableWrites
     | ReadChanges
     | ScanChanges
@@ -873,6 +884,7 @@ Response = (
     | DeletedValues
     | MissingAcls
     | MissingAclsOf
+    | ValueCount
     | Failed
     | QueryFailed
 )

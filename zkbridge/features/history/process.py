@@ -263,6 +263,8 @@ def _handle_read(store: ChangeStore, request: messages.Request) -> messages.Resp
             return store.writer.read_rows_to_backfill()
         case messages.ReadLastWrites(paths):
             return store.writer.read_last_writes(paths)
+        case messages.CountRecordedValues(paths):
+            return messages.ValueCount(store.writer.count_recorded_values(paths))
         case messages.ReadUnreadableWrites(after):
             return store.writer.read_unreadable_writes(after)
         case ReadMissingAclsOf():

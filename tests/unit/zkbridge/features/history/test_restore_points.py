@@ -192,3 +192,20 @@ async def test_lock_that_was_never_read_is_no_accident(history: History, path: s
     history.delete(path)
     history.delete(*PATHS)
     assert ((await history.find()).restore_point is not None) == is_clean
+
+
+def test_only_the_last_value_of_an_existing_znode_counts_as_recorded(history: History) -> None:
+    expected = {"/empty": 1, "/missed": 0, "/rewritten": 1, "/deleted": 0, "/recreated": 1}
+    for path in expected:
+        history.write("created", path, b"")
+    for path in ("/missed", "/rewritten"):
+        history.write("data", path, missing="over-budget")
+    history.write("acl", "/missed")
+    history.write("data", "/rewritten", b"value")
+    for path in ("/deleted", "/recreated"):
+        history.write("deleted", path)
+    history.write("created", "/recreated", b"value")
+    history.flush()
+    count = history.store.writer.count_recorded_values
+    assert {path: count([path]) for path in expected} == expected
+    assert count([*expected, "/unknown"]) == 3
