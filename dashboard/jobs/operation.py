@@ -162,9 +162,13 @@ class SubtreeOperation(ABC):
 
     async def _count_unrestorable(self) -> int | None:
         client, root, _ = self._deleted_side
-        total = 0
+        total = checked_count = 0
         async for steps in self._deletes.iterate_pages():
             self._context.raise_if_canceled()
+            self._context.message = (
+                f"Checking what could be restored: {checked_count:,} of {self._report.counts['delete']:,}"
+            )
+            checked_count += len(steps)
             if (count := await client.count_unrestorable([join_path(root, step.path) for step in steps])) is None:
                 return None
             total += count

@@ -10,7 +10,7 @@ from dashboard.jobs.context import JobCanceledError, ResultLostError
 from dashboard.jobs.delete import Deletion
 from tests.support.results import nonzero_counts, numbers_in
 from tests.unit.dashboard.jobs.fake_tree import FakeTree
-from tests.unit.dashboard.jobs.support import SMALL_TREE, PlannedJob, failure_code
+from tests.unit.dashboard.jobs.support import SMALL_TREE, PlannedJob, failure_code, make_context
 
 
 async def test_recursive_delete_proceeds_bottom_up_and_keeps_other_subtrees() -> None:
@@ -35,6 +35,20 @@ async def test_recording_of_acls_shows_a_count(monkeypatch: pytest.MonkeyPatch) 
 
     monkeypatch.setattr(job.context.client, "record_acls", record_acls)
     await job.run()
+    assert counts == [[0, 8], [3, 8], [6, 8]]
+
+
+async def test_check_of_the_history_shows_a_count(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("dashboard.jobs.plan.MAX_PAGE_STEPS", 3)
+    context = make_context(FakeTree(*SMALL_TREE))
+    counts = []
+
+    async def count_unrestorable(paths: list[str]) -> int:
+        counts.append(numbers_in(context.message))
+        return 0
+
+    monkeypatch.setattr(context.client, "count_unrestorable", count_unrestorable)
+    await Deletion(context, "/a").run()
     assert counts == [[0, 8], [3, 8], [6, 8]]
 
 
