@@ -28,6 +28,7 @@ from websockets.exceptions import ConnectionClosed
 from websockets.sync.client import unix_connect
 
 from tests import ROOT
+from tests.support.api_client import ApiClient
 from tests.support.polling import wait_for, wait_until
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import Stack
@@ -152,6 +153,8 @@ def measure_under_write_load() -> tuple[Run, Run, dict[str, float]]:
         stack = Stack(ensemble.hosts)
         cleanup.callback(stack.stop)
         stack.start()
+        api = ApiClient(stack)
+        wait_for("the tree is live", lambda: api.get("/api/overview")["cluster"]["connection"] == "live")
         writer = subprocess.Popen([sys.executable, "-m", "tests.tools.benchmarks.viewers", ensemble.hosts], cwd=ROOT)
         cleanup.callback(writer.wait)
         cleanup.callback(writer.kill)
