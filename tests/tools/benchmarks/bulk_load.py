@@ -122,7 +122,7 @@ def measure_round(demo: Demo, client: KazooClient) -> list[Metric]:
             "s",
             baseline_seconds,
             "bare MultiRead loop",
-            max_ratio=4,
+            max_ratio=3,
         ),
         Metric(
             "  longest lag while reported as live",

@@ -118,7 +118,7 @@ def run_rounds() -> Rounds:
 
 
 def run_large_znode_rounds() -> Rounds:
-    """Load znodes with large data. Replies must stay near one megabyte to protect the servers' heap."""
+    """Load znodes with large data. Replies must stay bounded to protect the servers' heap."""
     label = " and ".join(f"{count:,} znodes of {size // 1_000:,} KB each" for count, size in LARGE_ZNODE_SETS)
     with temporary_ensemble(3, heap_mb=1_200) as ensemble, ensemble.client(20.0) as client:
         for number, (count, size) in enumerate(LARGE_ZNODE_SETS):
