@@ -37,7 +37,7 @@ def cli(tmp_path: Path, ensemble: RunningEnsemble, zk: KazooClient) -> Iterator[
         yield cli
 
 
-def test_example_of_the_readme_needs_no_moment_even_twice(cli: Client, zk: KazooClient) -> None:
+def test_example_of_the_readme_needs_no_restore_point_even_twice(cli: Client, zk: KazooClient) -> None:
     for _ in range(2):
         for command in ("set /example/color red --create", "rm /example --recursive", "restore /example"):
             cli.text(f"{command} -y")

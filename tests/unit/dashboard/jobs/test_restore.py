@@ -59,7 +59,7 @@ async def test_dry_run_warns_about_data_that_is_for_admins_only(
     assert (len(report.get("warnings", ())), "exposed" in report["counts"]) == (count, count > 0)
 
 
-async def test_preview_and_result_name_the_moment_and_its_gap() -> None:
+async def test_preview_and_result_name_the_restore_point_and_its_gap() -> None:
     job = make_restore(TreeWithHistory())
     for outcome in (await job.plan(), await job.run()):
         assert outcome.report["restore_point"]["before"] == "0xffff"

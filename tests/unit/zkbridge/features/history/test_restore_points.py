@@ -151,7 +151,7 @@ async def test_time_in_the_archive_selects_only_versions_that_enclose_it(history
     assert (await history.find(at=history.now_ms)).restore_point is None
 
 
-async def test_missed_value_offers_the_moment_before_its_write_and_the_deletion(history: History) -> None:
+async def test_missed_value_offers_a_restore_point_before_its_write_and_the_deletion(history: History) -> None:
     history.delete("/x/a", "/x/b", pause_ms=1)
     history.write("data", "/x", missing="overwritten")
     history.delete("/x")
