@@ -780,8 +780,12 @@ class Mirror:
         # skipACL, an ip entry or superuser access. The znode then becomes readable without any change to its ACL, so
         # nothing is logged. The `on_changes` callback is still notified, so that views of the znode are refreshed.
         readable = {difference.path for difference in differences if _became_readable_with_same_acl(difference)}
+        readable &= {entry.path for entry in entries if entry.kind == "acl"}
         changes = self._append_to_log([entry for entry in entries if entry.kind != "acl" or entry.path not in readable])
-        changes += [Change(self._log.last_id, now, "acl", path, format_hex(zxid), inferred=True) for path in readable]
+        changes += [
+            Change(self._log.last_id, now, "acl", path, format_hex(zxid), is_zxid_exact=False, inferred=True)
+            for path in readable
+        ]
         self._complete_values = {
             path: packed for path, packed in batch.complete.items() if states.get(path) is not None
         }

@@ -6,7 +6,10 @@ only if the read is certain to reflect that event.
 
 Before 3.9, ZooKeeper sends no zxid with an event. The zxid is then taken from a Stat: the znode's czxid for a create,
 its mzxid for a write, and its parent's pzxid for a delete. If a later change has overwritten that field, the entry is
-marked as uncertain and gets an upper bound instead: the zxid of the next entry whose zxid is known.
+marked as uncertain and gets an upper bound instead: the zxid of the next event whose zxid is known, or else that of the
+last reply. Such a bound can exceed the zxids of the next batch, so `zkbridge.features.history.row_order` lowers it.
+
+Since 3.8.4, servers send no events for an unreadable znode. Whatever the events do not explain gets an inferred entry.
 """
 
 from __future__ import annotations
@@ -22,6 +25,8 @@ from zkbridge.mirror.tree import Difference, Tree
 from zkbridge.model.observations import WatchEvent, WatchEventKind
 from zkbridge.model.znode import Znode, parent_of, version_distance
 from zkbridge.protocol.base import Ms
+
+_EVENT_KINDS = ("created", "data", "deleted")
 
 
 class EventQueue:
@@ -40,6 +45,7 @@ class EventQueue:
         return path in self._event_counts or path in self._child_event_counts
 
     def has_event(self, path: str) -> bool:
+        """Return whether the queue has an event that will become an entry for ``path``."""
         return path in self._event_counts
 
     def has_create_or_delete(self, path: str) -> bool:
@@ -51,19 +57,27 @@ class EventQueue:
 
     def add(self, event: WatchEvent) -> None:
         self.events.append(event)
-        self._event_counts[event.path] += 1
-        if event.kind in ("created", "deleted"):
-            self._create_delete_counts[event.path] += 1
-            self._child_event_counts[parent_of(event.path)] += 1
+        for counts, path in self._list_counts(event):
+            counts[path] += 1
 
     def pop(self) -> WatchEvent:
         """Remove and return the oldest event."""
         event = self.events.popleft()
-        _decrement(self._event_counts, event.path)
-        if event.kind in ("created", "deleted"):
-            _decrement(self._create_delete_counts, event.path)
-            _decrement(self._child_event_counts, parent_of(event.path))
+        for counts, path in self._list_counts(event):
+            _decrement(counts, path)
         return event
+
+    def _list_counts(self, event: WatchEvent) -> tuple[tuple[Counter[str], str], ...]:
+        path = event.path
+        if event.kind == "data":
+            return ((self._event_counts, path),)
+        if event.kind == "children":
+            return ((self._child_event_counts, path),)
+        return (
+            (self._event_counts, path),
+            (self._create_delete_counts, path),
+            (self._child_event_counts, parent_of(path)),
+        )
 
 
 def _decrement(counts: Counter[str], path: str) -> None:
@@ -77,6 +91,10 @@ class _LoggedState(NamedTuple):
 
     znode: Znode | None
     is_exact: bool
+
+    @property
+    def owner(self) -> int:
+        return self.znode.session if self.znode else 0
 
 
 class Reconciler:
@@ -122,6 +140,7 @@ class Reconciler:
                     last_child_event[parent_of(event.path)] = index
 
         indexed_entries: list[tuple[int, ChangeEntry]] = []
+        found: list[ChangeEntry] = []
         for path, indexes in indexes_by_path.items():
             before = self._state_before(path, changed, tree)
             after = self._add_entries_for_path(
@@ -137,12 +156,24 @@ class Reconciler:
                 indexed_entries=indexed_entries,
             )
             self._retain_state(path, after, pending, tree)
-        for path in changed.keys() - indexes_by_path.keys():
+            if path in changed and _has_new_acl(changed[path], after.znode):
+                found.append(ChangeEntry("acl", path, now, is_zxid_certain=False, owner=before.owner))
+        deletions: list[ChangeEntry] = []
+        for path, difference in changed.items():
+            if path in indexes_by_path:
+                continue
             if pending.has_event(path):
-                self._retain_state(path, self._state_before(path, changed, tree), pending, tree)
+                logged = self._state_before(path, changed, tree)
+                self._retain_state(path, logged, pending, tree)
+                if _has_new_acl(difference, logged.znode):
+                    found.append(ChangeEntry("acl", path, now, is_zxid_certain=False, owner=logged.owner))
+            else:
+                include_children = path not in last_child_event and not pending.has_child_event(path)
+                for entry in _infer_entries(difference, now, include_children=include_children):
+                    (deletions if entry.kind == "deleted" else found).append(entry)
         indexed_entries.sort(key=lambda item: item[0])
-        result = [entry for _, entry in indexed_entries]
-        result += _entries_without_events(changed, indexes_by_path, last_child_event, pending, now)
+        # A deletion without an event comes first, because the events may include the deletion of its parent.
+        result = [*deletions, *(entry for _, entry in indexed_entries), *found]
         _fill_unknown_zxids(result, zxid)
         return result
 
@@ -153,7 +184,8 @@ class Reconciler:
         """
         first_kinds: dict[str, WatchEventKind] = {}
         for event in pending:
-            first_kinds.setdefault(event.path, event.kind)
+            if event.kind != "children":
+                first_kinds.setdefault(event.path, event.kind)
         loggable = []
         for difference in differences:
             path = difference.path
@@ -219,10 +251,18 @@ class Reconciler:
                 if next_index is not None and events[next_index].kind == "data":
                     continue
                 matching_read = final if is_last else None
+                if matching_read is not None and _is_other_znode(state, matching_read):
+                    inferred = _infer_entries(Difference(path, state, final), event.at)
+                    indexed_entries += [(index, entry) for entry in inferred]
+                    return _LoggedState(final, is_exact=True)
                 entry, state = _write_entry(event, write_count, state, is_exact, matching_read)
                 is_exact = is_exact or (matching_read is not None and not matching_read.is_unreadable)
                 write_count = 0
             elif event.kind == "created":
+                if state is not None:
+                    indexed_entries += [
+                        (index, entry) for entry in _infer_entries(Difference(path, state, None), event.at)
+                    ]
                 only_writes_follow = last_create_or_delete[path] == index and not pending.has_create_or_delete(path)
                 entry, state = _create_entry(event, final if only_writes_follow else None)
                 is_exact = True
@@ -241,6 +281,11 @@ class Reconciler:
             if not is_exact:
                 entry.version = None
             indexed_entries.append((index, entry))
+        if is_last and (event.kind == "deleted") != (final is None):
+            # The Stat of an unreadable znode may be the last known one of its predecessor.
+            new = Znode(is_unreadable=True) if final is not None and final.is_unreadable else final
+            indexed_entries += [(index, entry) for entry in _infer_entries(Difference(path, state, new), event.at)]
+            state = None  # The read says nothing about the ACL of the znode before it.
         return _LoggedState(state, is_exact)
 
 
@@ -339,32 +384,33 @@ def infer_gap_entries(gap: ChangeEntry, differences: Sequence[Difference]) -> li
     return [gap, *result]
 
 
-def _entries_without_events(
-    changed: Mapping[str, Difference],
-    indexes_by_path: Mapping[str, list[int]],
-    last_child_event: Mapping[str, int],
-    pending: EventQueue,
-    now: Ms,
-) -> list[ChangeEntry]:
-    """Return entries for differences that triggered no event, such as changes to ACLs or to unreadable znodes."""
-    result = []
-    for path, difference in changed.items():
-        if (path in indexes_by_path or pending.has_event(path)) and not _has_new_acl(difference):
-            continue
-        entry = _entry_for_difference(
-            difference, now, include_children=path not in last_child_event and not pending.has_child_event(path)
-        )
-        if entry is not None:
-            entry.is_inferred = difference.old is None  # The znode may have existed for a long time.
-            result.append(entry)
-    return result
+def _infer_entries(difference: Difference, now: Ms, *, include_children: bool = False) -> list[ChangeEntry]:
+    """Return entries for a difference that triggered no event, such as a change to an ACL or an unreadable znode."""
+    entry = _entry_for_difference(difference, now, include_children=include_children)
+    if entry is None:
+        return []
+    entry.is_inferred = entry.kind in _EVENT_KINDS
+    if entry.kind == "created" and difference.old is not None:
+        return [*_infer_entries(Difference(difference.path, difference.old, None), now), entry]
+    return [entry]
 
 
-def _has_new_acl(difference: Difference) -> bool:
-    old, new = difference.old, difference.new
-    if old is None or new is None or old.is_unreadable or new.is_unreadable:
+def _is_other_znode(old: Znode | None, new: Znode) -> bool:
+    """Return whether ``new`` is known to have been created since ``old``.
+
+    An unreadable znode has its last known czxid, or 0. Its replacement must not pass for a relaxed ACL.
+    """
+    if new.is_unreadable:
         return False
-    return old.czxid == new.czxid and old.aversion != new.aversion
+    return old is None or (old.czxid != new.czxid and bool(old.czxid or not old.is_unreadable))
+
+
+def _has_new_acl(difference: Difference, logged: Znode | None) -> bool:
+    """Return whether a read shows a new ACL for the znode that the log has reached, and not for a later one."""
+    old, new = difference.old, difference.new
+    if old is None or new is None or logged is None or not old.czxid == new.czxid == logged.czxid:
+        return False
+    return old.is_unreadable != new.is_unreadable or old.aversion != new.aversion
 
 
 def _entry_for_difference(difference: Difference, now: Ms, *, include_children: bool) -> ChangeEntry | None:
@@ -374,8 +420,7 @@ def _entry_for_difference(difference: Difference, now: Ms, *, include_children: 
         deleted = old or Znode()
         return ChangeEntry("deleted", path, now, is_zxid_certain=False, version=deleted.version, owner=deleted.session)
     owner = new.session
-    # An unreadable znode has its last known czxid, or 0. Its replacement must not pass for a relaxed ACL.
-    if old is None or (old.czxid != new.czxid and (old.czxid or not old.is_unreadable) and not new.is_unreadable):
+    if old is None or _is_other_znode(old, new):
         return ChangeEntry(
             "created", path, now, new.czxid, is_zxid_certain=new.czxid != 0, version=new.version, owner=owner
         )
@@ -390,11 +435,12 @@ def _entry_for_difference(difference: Difference, now: Ms, *, include_children: 
 
 
 def _fill_unknown_zxids(entries: Sequence[ChangeEntry], zxid: int) -> None:
-    """Give each entry without a zxid an upper bound: the next known zxid, or ``zxid`` if none follows."""
+    """Give each entry without a zxid an upper bound: ``zxid``, or for an event the next known zxid of an event."""
     upper_bound = zxid
     for entry in reversed(entries):
-        if entry.is_zxid_certain and entry.zxid:
-            upper_bound = min(upper_bound, entry.zxid)
-        elif not entry.zxid:
-            entry.zxid = upper_bound
+        is_event = entry.kind in _EVENT_KINDS and not entry.is_inferred
+        if not entry.zxid:
+            entry.zxid = upper_bound if is_event else zxid
             entry.is_zxid_certain = False
+        elif is_event:
+            upper_bound = min(upper_bound, entry.zxid)

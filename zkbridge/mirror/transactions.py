@@ -198,6 +198,8 @@ class TreeUpdate:
         znode = self._lookup(ancestor)
         if znode is None or not znode.is_unreadable:
             return False
+        # A read that is under way must not add an older state of this znode.
+        self.events.append(WatchEvent("children", path, self._now, zxid))
         if write.kind in ("created", "deleted") and ancestor == parent_of(path):
             self._update_child_count(ancestor, 1 if write.kind == "created" else -1, zxid, changed_parents)
             self.events.append(WatchEvent("children", ancestor, self._now, zxid))

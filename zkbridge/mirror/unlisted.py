@@ -47,6 +47,8 @@ class UnlistedNames:
         # whether Zooscope has access.
         self._unconfirmed: dict[Path, Write] = {}
         self._confirmed_acls: set[Acl] = set()
+        # Unreadable znodes that have replaced a readable one, whose deletion is not in the log yet.
+        self._replacements: set[Path] = set()
 
     def may_read(self, acl: Acl) -> bool:
         """Return whether this ACL is known to grant Zooscope read access."""
@@ -106,6 +108,7 @@ class UnlistedNames:
 
     def after_walk(self, differences: Sequence[Difference]) -> list[Difference]:
         """Remove unlistable znodes after the whole tree was read. Return the ``differences`` that may be reported."""
+        self._replacements.clear()
         return self.after_read(list(self._unconfirmed), differences)
 
     def prune(self, paths: Iterable[Path]) -> list[Path]:
@@ -116,7 +119,7 @@ class UnlistedNames:
         return [difference.path for difference in removed]
 
     def filter_entries(
-        self, entries: Sequence[ChangeEntry], differences: Iterable[Difference], pending: EventQueue
+        self, entries: Sequence[ChangeEntry], differences: Sequence[Difference], pending: EventQueue
     ) -> list[ChangeEntry]:
         """Return the entries whose paths are known to be listable.
 
@@ -128,12 +131,21 @@ class UnlistedNames:
         logged = {entry.path for entry in entries}
 
         def is_listable(path: Path) -> bool:
-            return self._visibility.unlistable_ancestor(path) is None and all(
+            unlistable = self._visibility.unlistable_ancestor(path)
+            return (unlistable is None or unlistable in self._replacements) and all(
                 ancestor in self._tree or ancestor in reported or ancestor in logged or pending.has_event(ancestor)
                 for ancestor in ancestors(path)
             )
 
-        return [entry for entry in entries if entry.path in reported or is_listable(entry.path)]
+        self._replacements.update(_find_unreadable_replacements(entries, differences))
+        listable = []
+        for entry in entries:
+            if entry.path in reported or is_listable(entry.path):
+                listable.append(entry)
+            if entry.kind == "deleted":
+                self._replacements.discard(entry.path)
+        self._replacements = set(filter(pending.has_create_or_delete, self._replacements))
+        return listable
 
     def _confirm(self, path: Path) -> bool:
         """Return whether a znode's new ACL has revoked Zooscope's access. Call this after the znode has been read."""
@@ -150,3 +162,14 @@ class UnlistedNames:
     def _revoke(self, protected: Collection[Path]) -> None:
         if protected:
             self._on_protected(Revocation(protected, self.prune(protected)))
+
+
+def _find_unreadable_replacements(entries: Sequence[ChangeEntry], differences: Sequence[Difference]) -> Iterator[Path]:
+    """Yield the paths at which a read found an unreadable znode, although the next events concern its predecessor."""
+    first_kinds = {entry.path: entry.kind for entry in reversed(entries) if entry.kind in ("created", "deleted")}
+    for difference in differences:
+        old, new, first_kind = difference.old, difference.new, first_kinds.get(difference.path)
+        if new is None or not new.is_unreadable or (old is not None and old.is_unreadable):
+            continue
+        if first_kind == "deleted" or (first_kind is None and old is not None and old.czxid != new.czxid):
+            yield difference.path

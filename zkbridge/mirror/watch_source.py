@@ -7,6 +7,7 @@ earlier connection never arrives late, because the session fails all pending req
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable
 
 from zkbridge.mirror.reconcile import EventQueue
@@ -34,7 +35,8 @@ class WatchSource:
         self._session = session
         self._clock = clock
         self._queue = EventQueue()
-        self._zxid_before_queue = 0
+        # For each queued event, the zxid of the last reply before it.
+        self._preceding_zxids: deque[int] = deque()
         self._received_position = 0
         self._applied_position = 0
         self._pause_position: int | None = None
@@ -77,7 +79,7 @@ class WatchSource:
         # The zxid in a reply can be newer than the reply's data, because the server keeps applying transactions while
         # it answers. The events for those transactions arrive before the reply and are queued. If there are queued
         # events, the tree is therefore only known to include the changes that precede the first of them.
-        return self._zxid_before_queue if self._queue.events else self._session.zxid
+        return self._preceding_zxids[0] if self._queue.events else self._session.zxid
 
     def before_read(self) -> None:
         pass
@@ -92,8 +94,7 @@ class WatchSource:
         return len(self._queue.events)
 
     def add(self, event: WatchEvent) -> None:
-        if not self._queue.events:
-            self._zxid_before_queue = self._session.zxid
+        self._preceding_zxids.append(self._session.zxid)
         self._queue.add(event)
         self._received_position += 1
 
@@ -101,6 +102,8 @@ class WatchSource:
         """Remove and return the oldest events."""
         end_position = self._received_position if self._pause_position is None else self._pause_position
         events = [self._queue.pop() for _ in range(min(MAX_EVENTS_PER_BATCH, end_position - self._taken_position))]
+        for _ in events:
+            self._preceding_zxids.popleft()
         self._oldest_taken_at = events[0].at if events else None
         return events
 
@@ -116,6 +119,7 @@ class WatchSource:
     def clear(self) -> None:
         """Discard all queued events. Call this when a walk or the stream will supply the same changes."""
         self._queue = EventQueue()
+        self._preceding_zxids.clear()
         self._oldest_taken_at = None
         self._pause_position = None
         # Advance the position, so that later calls of `call_when_applied` wait for the walk or the stream.

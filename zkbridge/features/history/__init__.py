@@ -2,8 +2,9 @@
 
 - Znode changes: `change_recorder` sends the changes to a child process (`process`), which stores them in DuckDB
   (`change_store`). `messages` defines the protocol between the two processes.
-- The recorder's parts: `row_buffer` holds the unsent rows, `authors` attributes them, and `process_client` is the
-  connection. `snapshot` sends the tree, `value_recorder` fetches missing values, and `change_queries` reads.
+- The recorder's parts: `row_buffer` holds the unsent rows, `row_order` settles their zxids, `authors` attributes them,
+  and `process_client` is the connection. `snapshot` sends the tree, `value_recorder` fetches missing values, and
+  `change_queries` reads.
 - ACLs: `acl_recorder` reads those that `missing_acls` finds to be lacking.
 - The store's parts: `change_writer`, `reconciliation`, `retention` and `change_reader` (with `tree_at`, `aggregates`
   and `past_access`) share the files in `change_tables` and `values`. `lifetimes` is their index. `archive` and

@@ -70,7 +70,7 @@ class RevealedValues:
         self._remaining_bytes = self._budget_bytes
 
     def find(self, last_writes: Sequence[Row], was_missed: Callable[[int], bool]) -> tuple[list[Row], list[Row]]:
-        """Return the rows to update, and unnumbered rows for later writes that an ACL concealed.
+        """Return the rows to update, and unnumbered rows for the later changes that an ACL concealed.
 
         Args:
             was_missed: Returns whether a write with this zxid would be in ``last_writes``, had it been observed.
@@ -84,7 +84,9 @@ class RevealedValues:
             is_same_znode = znode.czxid <= row.zxid or not row.zxid
             if row.missing == "was-unreadable" and _has_value_of(znode, row):
                 updated.append(self._charge(row, znode))
-            elif is_same_znode and znode.mzxid > row.zxid and was_missed(znode.mzxid):
+            elif znode.mzxid > row.zxid and was_missed(znode.mzxid):
+                if not is_same_znode:
+                    added += _build_replacement(row, znode)
                 time_ms = max(row.time_ms, znode.mtime)
                 write = Row(znode.mzxid, 0, time_ms, "data", row.parent, row.name, version=znode.version)
                 added.append(self._charge(write, znode))
@@ -97,6 +99,23 @@ class RevealedValues:
             return msgspec.structs.replace(row, missing="was-unreadable")  # The next reconciliation retries it.
         self._remaining_bytes -= znode.data_length
         return msgspec.structs.replace(row, missing="pending", size=znode.data_length)
+
+
+def _build_replacement(last_write: Row, znode: Znode) -> list[Row]:
+    """Return the deletion of the znode that had ``last_write``, and the creation of its successor without a value."""
+    row = Row(znode.czxid, 0, max(last_write.time_ms, znode.ctime), "created", last_write.parent, last_write.name)
+    return [
+        msgspec.structs.replace(row, kind="deleted", is_exact=False),
+        msgspec.structs.replace(
+            row,
+            version=0,
+            session=znode.session,
+            znode_kind="ephemeral" if znode.session else "",
+            readable=True,
+            missing="overwritten",
+            aversion=znode.aversion,
+        ),
+    ]
 
 
 async def fetch_values(rows: Sequence[Row], tree: Tree, source: ValueSource, hidden: PathFilter) -> list[Row]:

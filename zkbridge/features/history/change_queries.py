@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Collection
+from collections.abc import Awaitable, Callable, Collection
 from typing import TypeVar
 
 import msgspec
@@ -52,7 +52,7 @@ class ChangeQueries:
         process: ProcessClient,
         authors: Authors,
         prepare: Callable[[], None],
-        limit_to_settled: Callable[[ReadChanges], ReadChanges],
+        limit_to_settled: Callable[[ReadChanges], Awaitable[ReadChanges]],
     ) -> None:
         self._process = process
         self._authors = authors
@@ -61,7 +61,7 @@ class ChangeQueries:
 
     async def read(self, request: ReadChanges) -> ChangePage:
         """Read a page of changes, including those that are still buffered."""
-        request = self._limit_to_settled(request)
+        request = await self._limit_to_settled(request)
         if request.text or not request.include_ephemerals:
             scan = messages.ScanChanges(request)
             response = (await self._query(scan, messages.ScannedChanges, SLOW_QUERY_TIMEOUT_SECONDS)).page

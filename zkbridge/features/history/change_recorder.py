@@ -19,6 +19,8 @@ from zkbridge.features.history import messages
 from zkbridge.features.history.authors import Authors
 from zkbridge.features.history.change_queries import ChangeQueries
 from zkbridge.features.history.messages import (
+    GAP_NUMBER,
+    MIN_LATE_NUMBER,
     Append,
     FillMetadata,
     ReadChanges,
@@ -41,14 +43,15 @@ from zkbridge.features.history.rows import (
     build_transaction_rows,
     is_recordable,
     lacks_acl,
+    postpone,
 )
 from zkbridge.features.history.snapshot import send_snapshot
 from zkbridge.features.history.value_recorder import RecordedMirror, ValueRecorder
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import parse_hex
-from zkbridge.model.transactions import Transaction, TransactionGap, TransactionStream
-from zkbridge.model.znode import join
+from zkbridge.model.transactions import AclState, Transaction, TransactionGap, TransactionStream
+from zkbridge.model.znode import join, name_of, parent_of
 from zkbridge.protocol.base import CommandError, ErrorInfo, Ms, Path
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.znodes import Change, MissingValue
@@ -62,6 +65,9 @@ FLUSH_INTERVAL_SECONDS = 0.5
 HEARTBEAT_INTERVAL_SECONDS = 30.0
 
 RETRY_DELAY_SECONDS = 10.0
+
+# How long a list of changes waits for the latest ones to settle. That takes one batch, unless there is a backlog.
+SETTLE_TIMEOUT_SECONDS = 0.5
 
 # The timeout for each of two waits at startup: first for the history to open, and then for the learner to replay missed
 # transactions.
@@ -100,6 +106,7 @@ class _StreamCoverage:
         last_zxid: The zxid of the last transaction that the stream has delivered.
         since_ms: Every transaction after this time has been delivered, or will be when the stream reconnects.
         last_ms: The time of the last transaction that the stream has delivered.
+        lost_zxid: The last transaction whose rows may have been dropped, or 0.
         awaited_zxid: The last change from watches that was ignored because the stream is about to deliver it, or 0.
     """
 
@@ -107,6 +114,7 @@ class _StreamCoverage:
     last_zxid: int = 0
     since_ms: int = 0
     last_ms: int = 0
+    lost_zxid: int = 0
     awaited_zxid: int = 0
 
     @property
@@ -191,9 +199,13 @@ class ChangeRecorder:
         # What has not been sent to the history process yet.
         self._buffer = RowBuffer()
         self._pending_metadata: FillMetadata | None = None
-        # The zxids of the last watch rows whose zxid is exact, and whose zxid is only an upper bound.
+        # The ACLs in the leader's last snapshot, by absolute path, until the gap before it is reconciled.
+        self._gap_acls: dict[Path, AclState] = {}
+        # The highest zxids of the recorded watch events: among the exact ones, and among the estimates.
         self._exact_zxid = 0
-        self._upper_bound_zxid = 0
+        self._estimated_zxid = 0
+        # The zxid of the tree after the last changes. Later events have higher zxids.
+        self._applied_zxid = 0
 
     # Recording
 
@@ -257,6 +269,8 @@ class ChangeRecorder:
             self._coverage.last_ms = int(transaction.at)
             if transaction.closes_session or transaction.opened_timeout_ms is not None:
                 self._record_session_event(transaction)
+            if self._gap_acls:
+                self._record_gap_restrictions(transaction, chroot, can_read)
             for row in build_transaction_rows(transaction, chroot, can_read, self._explain_withheld):
                 self._buffer_row(row)
         self._switch_to_stream()  # The stream may have reconnected without anything to replay.
@@ -271,12 +285,35 @@ class ChangeRecorder:
             since_ms = self._resume_info.since_ms
             if self._stored_end_zxid is not None:
                 self._stored_end_zxid = 0
-        elif not self._mirror.is_live or self._coverage.is_behind or self._reconciled_zxid > gap.until_zxid:
-            # Watches do not cover the gap, or the stream is about to replace the reconciled rows that did.
-            self._state = RecordingState.HAS_GAP
+        elif (
+            not self._mirror.is_live
+            or (self._row_source is RowSource.STREAM and self._coverage.last_zxid < gap.until_zxid)
+            or self._coverage.is_behind
+            or max(self._reconciled_zxid, self._estimated_zxid) > gap.until_zxid
+        ):
+            # Watches do not cover the gap, or the stream is about to replace rows that may belong to it.
+            self._begin_gap()
         self._coverage = _StreamCoverage(after_zxid=gap.until_zxid, last_zxid=gap.until_zxid, since_ms=since_ms)
+        self._gap_acls = {} if self._state is RecordingState.COMPLETE else dict(gap.custom_acls or {})
         if gap.custom_acls is not None:
             self._pending_metadata = FillMetadata(gap.until_zxid, int(self._clock()), build_metadata(gap, chroot))
+
+    def _record_gap_restrictions(
+        self, transaction: Transaction, chroot: Path, can_read: Callable[[tuple[AclEntry, ...]], bool]
+    ) -> None:
+        """Record that a znode was unreadable after the gap, if this transaction hides that from the reconciliation."""
+        if self._state is RecordingState.COMPLETE:
+            self._gap_acls = {}
+        for write in transaction.writes:
+            state = self._gap_acls.pop(write.path, None) if write.kind in ("acl", "deleted") else None
+            if state is not None and not can_read(state.acl):
+                path = write.path[len(chroot) :] or "/"
+                position = self._coverage.after_zxid, self._take_late_number()
+                row = Row(*position, int(transaction.at), "acl", parent_of(path), name_of(path))
+                self._buffer_row(msgspec.structs.replace(row, is_exact=False, readable=False))
+
+    def _take_late_number(self) -> int:
+        return MIN_LATE_NUMBER + self._buffer.take_number() % (GAP_NUMBER - 1 - MIN_LATE_NUMBER)
 
     def _explain_withheld(self, path: Path) -> MissingValue:
         """Return why the learner withheld a value."""
@@ -302,7 +339,7 @@ class ChangeRecorder:
     def _switch_to_watches(self) -> None:
         self._row_source = RowSource.WATCHES
         if self._coverage.is_behind:  # If the stream replays these changes after all, that removes the gap.
-            self._state = RecordingState.HAS_GAP
+            self._begin_gap()
         self._coverage.awaited_zxid = 0
 
     def _await_from_stream(self, changes: Sequence[Change]) -> None:
@@ -324,25 +361,72 @@ class ChangeRecorder:
                 self._mark_rows_lost()
             elif not is_streaming:
                 # Reconcile with the tree, because the mirror's change log may be too small to hold every missed change.
-                self._state = RecordingState.HAS_GAP
-        if self._state is RecordingState.HAS_GAP:  # Reconciliation will find these changes.
-            return
+                self._begin_gap()
+        if self._straddles_stream(changes):
+            self._begin_gap()
+        if self._state is not RecordingState.HAS_GAP:  # Otherwise, reconciliation will find these changes.
+            self._record_watched(changes)
+        self._applied_zxid = self._tree.zxid
+
+    def _straddles_stream(self, changes: Sequence[Change]) -> bool:
+        """Return whether an estimate leaves it open whether the stream has a change or not."""
+        coverage = self._coverage
+        boundary = coverage.after_zxid if self._is_streaming else coverage.last_zxid
+        return self._applied_zxid < boundary and any(
+            not change.is_zxid_exact and not _is_finding(change) and parse_hex(change.zxid) > boundary
+            for change in changes
+        )
+
+    def _record_watched(self, changes: Sequence[Change]) -> None:
+        is_streaming = self._is_streaming
         last_deletions = {change.path: index for index, change in enumerate(changes) if change.kind == "deleted"}
         for index, change in enumerate(changes):
-            if change.kind == "acl" or (change.kind == "created" and change.inferred):
+            zxid = parse_hex(change.zxid)
+            is_found_creation = change.kind == "created" and change.inferred
+            if is_found_creation:
                 self._values.note_revealed(change.path)
-            if change.kind in ("children", "gap") or self._coverage.includes(parse_hex(change.zxid), is_streaming):
+            if change.kind in ("children", "gap") or self._coverage.includes(zxid, is_streaming):
                 continue
-            if change.is_zxid_exact:
-                self._exact_zxid = parse_hex(change.zxid)
-            else:
-                self._upper_bound_zxid = parse_hex(change.zxid)
             # A later znode at the same path says nothing about this one.
             znode = self._mirror.get_complete(change.path) if index > last_deletions.get(change.path, -1) else None
+            if _is_finding(change):
+                row = build_change_row(change, 0, znode, self._hidden)
+                self.add_finding(row, zxid if is_found_creation and row.readable else 0)
+                continue
+            if change.is_zxid_exact:
+                self._exact_zxid = max(self._exact_zxid, zxid)
+            else:
+                self._estimated_zxid = max(self._estimated_zxid, zxid)
             self._buffer_row(build_change_row(change, self._buffer.take_number(), znode, self._hidden))
 
-    def add_missed_write(self, row: Row) -> None:
-        self._buffer_row(msgspec.structs.replace(row, number=self._buffer.take_number()))
+    def add_finding(self, row: Row, czxid: int = 0) -> None:
+        """Number and record a change that no event reported. A row without a time gets the current one.
+
+        An earlier change is placed at the end of the history, with an estimated zxid, because clients that follow the
+        history would skip it. With the transaction stream, it keeps its place, like the others that an ACL concealed.
+
+        Args:
+            czxid: For a creation, the czxid of a znode that the history may have already.
+        """
+        now_ms = int(self._clock())
+        row = msgspec.structs.replace(row, time_ms=row.time_ms or now_ms)
+        end_zxid = max(self._tree.zxid, self._exact_zxid)
+        if row.zxid < end_zxid and self._stream is None:
+            row = postpone(row, end_zxid, now_ms)
+        number = self._take_late_number() if row.zxid == self._reconciled_zxid else self._buffer.take_number()
+        row = msgspec.structs.replace(row, number=number)
+        if self._buffer_row(row):
+            self._buffer.mark_finding(row.number, czxid)
+
+    async def wait_until_settled(self) -> None:
+        """Wait until the next `flush` has every change that the mirror has received. There is no deadline."""
+        await self._mirror.wait_until_applied()
+        await self._mirror.wait_until_applied()  # For the events up to the estimates.
+
+    async def wait_for_findings(self) -> None:
+        """Like `wait_until_settled`, but only for what a check of the tree has just found."""
+        if self._buffer.has_findings:
+            await self._mirror.wait_until_applied()
 
     def is_from_stream(self, zxid: int) -> bool:
         return self._coverage.includes(zxid, self._is_streaming)
@@ -356,10 +440,20 @@ class ChangeRecorder:
         """The time up to which all changes have been observed."""
         return int(self._clock() if self._is_streaming else self._mirror.current_as_of)
 
+    def _begin_gap(self) -> None:
+        """Stop recording watch events until a reconciliation, which also finds what the unsettled rows describe."""
+        if self._state is RecordingState.HAS_GAP:
+            return
+        self._buffer.drop_unsettled(max(self._applied_zxid, self._exact_zxid))
+        if self._state is RecordingState.COMPLETE and self._buffer.rows:  # They must not count as later than the gap.
+            self._send(max(self._complete_until_ms, self._buffer.rows[-1].time_ms), resume_state=None)
+        self._state = RecordingState.HAS_GAP
+
     def _mark_rows_lost(self) -> None:
         """Schedule a reconciliation to make up for lost rows. The stream will not deliver them again."""
-        self._state = RecordingState.HAS_GAP
+        self._begin_gap()
         self._coverage.since_ms = int(self._clock())
+        self._coverage.lost_zxid = self._coverage.last_zxid
 
     def _discard_rows(self) -> None:
         self._buffer.discard()
@@ -372,26 +466,28 @@ class ChangeRecorder:
 
     def _on_restore(self, lost_zxid: int) -> None:
         """Protect the rows up to ``lost_zxid`` from an ensemble that may no longer have those transactions."""
-        self._state = RecordingState.HAS_GAP
+        self._begin_gap()
         self.flush()
         self._buffer.discard()
         self._authors.forget_user_changes()
         if self._stored_end_zxid is not None:
             self._stored_end_zxid = max(self._stored_end_zxid, lost_zxid)
-        self._exact_zxid = self._upper_bound_zxid = 0
+        self._exact_zxid = self._estimated_zxid = self._applied_zxid = 0
         self._mark_rows_lost()
 
-    def _buffer_row(self, row: Row) -> None:
+    def _buffer_row(self, row: Row) -> bool:
         if not self._config or self._config.is_set_aside or not is_recordable(join(row.parent, row.name)):
-            return
+            return False
         row = self._buffer.fit_value(row, self._process.in_flight_bytes)
         if row.missing in ("pending", "dropped"):
             self._values.wake()
         if lacks_acl(row):
-            self.note_missing_acl((row.zxid, row.number))
-        if not self._buffer.add(row, self._process.in_flight_bytes):
-            self._mark_rows_lost()
-            self._has_dropped_rows = True
+            self.note_missing_acl((row.zxid, row.number) if row.is_exact else (min(row.zxid, self._applied_zxid), 0))
+        if self._buffer.add(row, self._process.in_flight_bytes):
+            return True
+        self._mark_rows_lost()
+        self._has_dropped_rows = True
+        return False
 
     async def wait_for_previous_end(self) -> tuple[int, int] | None:
         """Wait until the history is open, and return the (zxid, time) at which it ends, or None if it is empty."""
@@ -419,18 +515,33 @@ class ChangeRecorder:
             raise CommandError("no-recording", message, "An administrator can enable it with 'history_size_mb'.")
         self.flush()
 
-    def _limit_to_settled(self, request: ReadChanges) -> ReadChanges:
+    async def _limit_to_settled(self, request: ReadChanges) -> ReadChanges:
         """Exclude the rows whose position is not final.
 
         A row is withheld while others can still be inserted before it, because a client that continued from its ID
-        would skip them. Reconciliation inserts such rows, and so do the events that an upper bound has overtaken.
+        would skip them. Reconciliation inserts such rows, and so do queued watch events and the leader's snapshot.
         """
+        if request.after is None and self._has_unsettled_rows:
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(SETTLE_TIMEOUT_SECONDS):
+                    await self._mirror.wait_until_applied()
         request = msgspec.structs.replace(request, complete_only=self._state is not RecordingState.COMPLETE)
-        settled_zxid = max(self._tree.zxid, self._exact_zxid)
-        if self._upper_bound_zxid > settled_zxid:
-            end = (settled_zxid + 1, 0)
-            request = msgspec.structs.replace(request, before=min(request.before or end, end))
-        return request
+        ends = [request.before] if request.before else []
+        if self._has_unsettled_rows:
+            ends.append((self._tree.zxid + 1, 0))
+        if self._pending_metadata is not None and self._state is RecordingState.COMPLETE:
+            ends.append((self._pending_metadata.zxid + 1, 0))
+        return msgspec.structs.replace(request, before=min(ends, default=None))
+
+    @property
+    def _settled_zxid(self) -> int:
+        """The zxid up to which no more watch events will be handled."""
+        return self._tree.zxid if self._mirror.is_live else max(self._tree.zxid, self._exact_zxid)
+
+    @property
+    def _has_unsettled_rows(self) -> bool:
+        watched_zxid = self._coverage.after_zxid if self._is_streaming else 0
+        return self._mirror.is_live and max(self._exact_zxid, watched_zxid) > self._tree.zxid
 
     # The history process
 
@@ -516,11 +627,9 @@ class ChangeRecorder:
             reconciler.cancel()
 
     def flush(self) -> None:
-        """Send the buffered rows without waiting for the response."""
-        if (end_zxid := self._stored_end_zxid) is None:
+        """Send the settled rows without waiting for the response."""
+        if self._stored_end_zxid is None:
             return
-        if end_zxid:
-            self._buffer.protect_until(end_zxid)
         is_complete = self._state is RecordingState.COMPLETE
         complete_until_ms = self._observed_until_ms if is_complete else 0
         if self._coverage.is_behind or (self._is_streaming and not self._mirror.is_live):
@@ -531,17 +640,28 @@ class ChangeRecorder:
         # position instead, which makes the leader send a full ZooKeeper snapshot to the next run.
         if self._has_dropped_rows or self._pending_metadata is not None:
             resume_state = b""
+        self._send(complete_until_ms, resume_state)
+
+    def _send(self, complete_until_ms: int, resume_state: bytes | None) -> None:
+        if (end_zxid := self._stored_end_zxid) is None:
+            return
+        buffer = self._buffer
+        if end_zxid:
+            buffer.protect_until(end_zxid)
+        rows, czxids, size_bytes = buffer.take_settled(self._settled_zxid)
+        if buffer.rows:
+            complete_until_ms = min(complete_until_ms, buffer.rows[0].time_ms)
         self._complete_until_ms = complete_until_ms or self._complete_until_ms
         request = Append(
-            [self._authors.with_author(row) for row in self._buffer.rows],
+            [self._authors.with_author(row) for row in rows],
             complete_until_ms,
-            self._buffer.overwrite_from_zxid,
-            self._buffer.session_events,
+            buffer.overwrite_from_zxid,
+            buffer.session_events,
             resume_state,
             self._coverage.since_ms,
+            czxids,
         )
-        size_bytes = self._buffer.size_bytes
-        self._buffer.mark_sent()
+        buffer.mark_sent()
         self._process.send(request, size_bytes)
 
     async def _wait_for_ensemble(self) -> None:
@@ -563,7 +683,7 @@ class ChangeRecorder:
 
     @property
     def _ensemble_zxid(self) -> int:
-        return max(self._tree.zxid, self._upper_bound_zxid, self._coverage.last_zxid if self._is_streaming else 0)
+        return max(self._tree.zxid, self._estimated_zxid, self._coverage.last_zxid if self._is_streaming else 0)
 
     async def _reconcile_when_needed(self) -> None:
         while True:
@@ -600,12 +720,14 @@ class ChangeRecorder:
         """
         self._state = RecordingState.RECONCILING
         self.flush()
-        request = Reconcile(self._tree.zxid, self._observed_until_ms)
+        zxid, coverage = self._tree.zxid, self._coverage
+        gap_end_zxid = min(zxid, max(coverage.after_zxid, coverage.lost_zxid)) if self._is_streaming else zxid
+        request = Reconcile(zxid, self._observed_until_ms, gap_end_zxid)
         self._reconciled_zxid = request.zxid
         await send_snapshot(self._process, self._tree, self._hidden)
         # The snapshot can include a write whose watch event is still queued. Send the row for that event first, so that
         # the history process does not record the write twice.
-        await self._mirror.wait_until_applied()
+        await self.wait_until_settled()
         self.flush()
         if self._state is RecordingState.COMPLETE:  # The stream has reconnected, and replays what was missing.
             return
@@ -620,3 +742,8 @@ class ChangeRecorder:
         if await response is None:
             raise ProcessExitedError(PROCESS_EXITED_REASON)
         self._values.on_reconciled()
+
+
+def _is_finding(change: Change) -> bool:
+    """See `zkbridge.features.history.row_order`."""
+    return change.inferred or change.kind == "acl"

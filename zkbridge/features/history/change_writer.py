@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import contextlib
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 import msgspec
 
 from zkbridge.features.history import lifetimes
 from zkbridge.features.history.change_tables import (
+    ACL_VERSION,
     INSERT_ROWS,
     ROW_COLUMNS,
     SESSION_EVENT_COLUMNS,
@@ -19,6 +20,7 @@ from zkbridge.features.history.change_tables import (
 )
 from zkbridge.features.history.messages import (
     LAST_POSITION,
+    MAX_WRITES_PAGE_ROWS,
     ChangePage,
     Position,
     ResumeInfo,
@@ -32,8 +34,6 @@ from zkbridge.model.znode import join, owner_of, parent_of
 
 MAX_BACKFILL_ROWS = 2_000
 MAX_BACKFILL_BYTES = 2_000_000
-
-MAX_UNREADABLE_PAGE_ROWS = 10_000
 
 _INSERT_SESSION_EVENTS = f"INSERT INTO session_events {select_from_json(SESSION_EVENT_COLUMNS)}"
 
@@ -64,6 +64,15 @@ _SELECT_WITHOUT_VALUES = f"SELECT {', '.join('NULL' if name == 'data' else name 
 _FILL_COLUMNS = {name: ROW_COLUMNS[name] for name in ("zxid", "number", "parent", "name", "data", "missing", "size")}
 
 _ACL_COLUMNS = {"path": "VARCHAR"} | {name: ROW_COLUMNS[name] for name in ("zxid", "number", "aversion", "acl")}
+
+# For each existing znode that matches {paths}: the zxid of its creation, its ACL version, and whether it is readable.
+_SELECT_EXISTING_ZNODES = f"""
+SELECT path(parent, name), max(zxid) FILTER (kind = 'created') AS czxid,
+    arg_max({ACL_VERSION}, sort_key(zxid, number)) FILTER (kind IN ('created', 'acl')),
+    coalesce(arg_max(readable, sort_key(zxid, number)) FILTER (readable IS NOT NULL), true)
+FROM changes WHERE kind <> 'gap' AND {{paths}} GROUP BY parent, name
+HAVING czxid IS NOT NULL AND arg_max(kind, sort_key(zxid, number)) FILTER (kind <> 'acl') <> 'deleted'
+"""
 
 _SELECT_CONTAINERS_AND_TTLS = f"""
 SELECT path(parent, name), arg_max(znode_kind, sort_key(zxid, number)) AS last_kind,
@@ -135,6 +144,27 @@ class ChangeWriter:
             if resume_state is not None:
                 self._database.execute("UPDATE stream SET resume_state = ?, since_ms = ?", [resume_state, since_ms])
 
+    def omit_known_creations(self, rows: list[Row], czxids: Mapping[int, int]) -> list[Row]:
+        """Drop the creations in ``czxids`` whose znodes the history has already, and keep only a change of their ACL.
+
+        If such a znode was written unseen, `zkbridge.features.history.backfill.RevealedValues` finds that.
+        """
+        if not czxids:
+            return rows
+        paths = [join(row.parent, row.name) for row in rows if row.number in czxids]
+        with translate_errors():
+            records = self._database.execute(_SELECT_EXISTING_ZNODES.format(paths=_match_hashes(paths))).fetchall()
+        existing = {path: state for path, *state in records}
+        kept = []
+        for row in rows:
+            czxid, aversion, is_readable = existing.pop(join(row.parent, row.name), (-1, -1, False))
+            if row.number not in czxids or czxid < czxids[row.number]:
+                kept.append(row)
+            elif not is_readable or aversion != row.aversion:
+                change = Row(row.zxid, row.number, row.time_ms, "acl", row.parent, row.name, is_exact=False)
+                kept.append(msgspec.structs.replace(change, readable=True, aversion=row.aversion))
+        return kept
+
     def _delete_from(self, zxid: int, since_ms: int) -> None:
         where = f"zxid >= {zxid:d} OR since_ms > {since_ms:d}"
         lifetimes.reopen(self._database, where)
@@ -168,8 +198,15 @@ class ChangeWriter:
             return len({path for (path,) in self._database.execute(query).fetchall()}.intersection(paths))
 
     def read_unreadable_writes(self, after: Position) -> ChangePage:
-        where = _match_current(f"missing = 'was-unreadable' AND sort_key(zxid, number) > sort_key{after}")
-        return ChangePage(self._read_without_values(f"{where} ORDER BY zxid, number LIMIT {MAX_UNREADABLE_PAGE_ROWS}"))
+        return self._read_current_writes("missing = 'was-unreadable'", after)
+
+    def read_child_writes(self, parents: Sequence[str], after: Position) -> ChangePage:
+        """Also return the children of other znodes with the same hashes."""
+        return self._read_current_writes(f"parent_hash IN ({format_hashes(parents)})", after)
+
+    def _read_current_writes(self, where: str, after: Position) -> ChangePage:
+        where = _match_current(f"{where} AND sort_key(zxid, number) > sort_key{after}")
+        return ChangePage(self._read_without_values(f"{where} ORDER BY zxid, number LIMIT {MAX_WRITES_PAGE_ROWS}"))
 
     def _read_without_values(self, where: str) -> list[Row]:
         with translate_errors():

@@ -167,7 +167,10 @@ class HistoryFeature:
             commands.register(dispatcher)
 
     async def _recheck_acls(self, connection: Connection, paths: Collection[Path]) -> bool:
-        return await connection.mirror.recheck(paths) or self._znodes.last_known.is_in_use
+        if not await connection.mirror.recheck(paths):
+            return self._znodes.last_known.is_in_use
+        await self.change_recorder.wait_for_findings()
+        return True
 
     async def _report_end_of_previous_run(self) -> None:
         if end := await self.change_recorder.wait_for_previous_end():

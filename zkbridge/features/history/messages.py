@@ -24,6 +24,9 @@ GAP_NUMBER = (1 << 32) - 1
 # later, by comparing the history with the tree.
 MIN_RECONCILED_NUMBER = 1_000_000_000
 
+# The numbers from here on are for what is found after a reconciliation, and has the same zxid as its last rows.
+MIN_LATE_NUMBER = 4_200_000_000
+
 # The sort key of a row: its zxid and its number.
 Position = tuple[int, int]
 
@@ -35,6 +38,9 @@ Location = tuple[Path, Position]
 # A page ends as soon as its values add up to this size. Clients rely on this rule to detect that a page was cut short
 # (docs/reference/api.md).
 PAGE_DATA_BYTES = 4_000_000
+
+# The page size of `ReadUnreadableWrites` and `ReadChildWrites`.
+MAX_WRITES_PAGE_ROWS = 10_000
 
 
 class Row(msgspec.Struct, frozen=True, gc=False):
@@ -132,6 +138,8 @@ class Append(msgspec.Struct, frozen=True, tag=True):
             that began after ``since_ms`` are also deleted.
         resume_state: The learner's position in the transaction stream; None leaves the stored position unchanged.
         since_ms: The transaction stream has supplied every change after this time.
+        czxids: Maps the number of each creation that no event reported to its znode's czxid. The history may have that
+            znode already, if an ancestor was unreadable for a while.
     """
 
     rows: list[Row]
@@ -140,6 +148,7 @@ class Append(msgspec.Struct, frozen=True, tag=True):
     session_events: list[SessionEvent] = []
     resume_state: bytes | None = None
     since_ms: int = 0
+    czxids: dict[int, int] = {}
 
 
 class SnapshotChunk(msgspec.Struct, frozen=True, tag=True):
@@ -157,11 +166,13 @@ class SnapshotChunk(msgspec.Struct, frozen=True, tag=True):
 class Reconcile(msgspec.Struct, frozen=True, tag=True):
     """Record the differences between the history and the staged snapshot.
 
-    ``zxid`` and ``time_ms`` describe the tree when the first `SnapshotChunk` was sent.
+    ``zxid`` and ``time_ms`` describe the tree when the first `SnapshotChunk` was sent. Every change after
+    ``gap_end_zxid``, which defaults to ``zxid``, has been appended.
     """
 
     zxid: int
     time_ms: int
+    gap_end_zxid: int | None = None
 
 
 class AddCounters(msgspec.Struct, frozen=True, tag=True):
@@ -198,6 +209,13 @@ class ValueCount(msgspec.Struct, frozen=True, tag=True):
 class ReadUnreadableWrites(msgspec.Struct, frozen=True, tag=True):
     """Like `ReadLastWrites`, for a page of the znodes whose value was unreadable, in order of position."""
 
+    after: Position
+
+
+class ReadChildWrites(msgspec.Struct, frozen=True, tag=True):
+    """Like `ReadLastWrites`, for a page of the children of these znodes, in order of position."""
+
+    parents: list[Path]
     after: Position
 
 
@@ -493,6 +511,7 @@ Request = (
     | ReadLastWrites
     | CountRecordedValues
     | ReadUnreadableWrites
+    | ReadChildWrites
     | ReadChanges
     | ScanChanges
     | ReadSubtree

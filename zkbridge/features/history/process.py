@@ -221,7 +221,8 @@ def _receive_requests(source: BinaryIO, requests: RequestQueue) -> None:
 
 def _handle_write(store: ChangeStore, request: messages.WriteRequest) -> None:
     match request:
-        case Append(rows, complete_until_ms, overwrite_from_zxid, session_events, resume_state, since_ms):
+        case Append(rows, complete_until_ms, overwrite_from_zxid, session_events, resume_state, since_ms, czxids):
+            rows = store.writer.omit_known_creations(rows, czxids)
             store.writer.append(rows, complete_until_ms, overwrite_from_zxid, session_events, resume_state, since_ms)
         case SnapshotChunk():
             store.reconciler.stage_snapshot(request)
@@ -267,6 +268,8 @@ def _handle_read(store: ChangeStore, request: messages.Request) -> messages.Resp
             return messages.ValueCount(store.writer.count_recorded_values(paths))
         case messages.ReadUnreadableWrites(after):
             return store.writer.read_unreadable_writes(after)
+        case messages.ReadChildWrites(parents, after):
+            return store.writer.read_child_writes(parents, after)
         case ReadMissingAclsOf():
             return store.reader.read_missing_acls_of(request)
         case ReadChanges():

@@ -81,10 +81,14 @@ next AS (
 SELECT parent, name, czxid, ctime, session, znode_kind, snapshot.readable, last.old_zxid,
     coalesce(existed, false) AS existed,
     czxid IS NOT NULL AND next.kind IS DISTINCT FROM 'created' AS is_present,
-    czxid > coalesce(last.old_zxid, -1) AS is_new,
+    -- Since 3.8.4, servers withhold the Stat of an unreadable znode. Only in the baseline may it count as the oldest.
+    czxid = 0 AND NOT snapshot.readable AND $since_ms > 0 AS is_undated,
+    -- A gap can begin in the middle of a transaction that deletes and re-creates a znode.
+    NOT is_undated AND (czxid > coalesce(last.old_zxid, -1) OR (czxid = old_zxid AND NOT last.existed)) AS is_new,
     greatest(last.version, 0) AS old_version,
-    -- Only a restore from a backup brings back a deleted znode or an overwritten value.
-    is_present AND NOT is_new AND NOT last.existed AND old_zxid < $zxid AND czxid > 0 AS is_undeleted,
+    -- Otherwise, only a restore from a backup brings back a deleted znode or an overwritten value.
+    is_present AND NOT is_new AND last.existed IS NOT true AND (is_undated OR (old_zxid < $zxid AND czxid > 0))
+        AS is_undeleted,
     coalesce(snapshot.readable AND snapshot.mzxid < exact_mzxid AND exact_mzxid < $zxid, false) AS is_reverted,
     next.kind IS NULL AS is_current,
     if(is_current, mzxid, next.zxid - 1) AS mzxid,
@@ -95,10 +99,11 @@ SELECT parent, name, czxid, ctime, session, znode_kind, snapshot.readable, last.
     if(is_current, size, -1) AS size,
     if(snapshot.readable, snapshot.aversion, -1) AS aversion,
     -- /zookeeper/config really has the ACL version -1, which a row cannot tell from an implied one.
-    coalesce(if(snapshot.readable, acl_zxid, latest_zxid) <= $zxid AND last.aversion NOT IN (-1, snapshot.aversion)
-        AND snapshot.aversion <> -1, false)
+    coalesce(if(snapshot.readable, acl_zxid, latest_zxid) <= $gap_end_zxid
+        AND last.aversion NOT IN (-1, snapshot.aversion) AND snapshot.aversion <> -1, false)
         OR (latest_zxid <= $zxid AND coalesce(last.readable, true) <> snapshot.readable) AS acl_changed,
-    row_number() OVER () + $time_ms % 100000000 AS row_index,  -- The offset keeps IDs unique to this bridge.
+    row_number() OVER () + $first_index AS row_index,
+    least($gap_end_zxid, next.zxid - 1) AS gap_end_zxid,
     $zxid AS snapshot_zxid, $time_ms AS snapshot_ms, $since_ms AS gap_start_ms
 FROM snapshot FULL JOIN last USING (parent, name) LEFT JOIN next USING (parent, name)
 WHERE next.kind IS NULL OR next.kind = 'created' OR (next.kind = 'data' AND czxid < next.zxid)
@@ -114,25 +119,46 @@ UPDATE comparison SET data = NULL, missing = 'over-budget' WHERE row_index IN (
 )
 """
 
+# Lists the znodes that were deleted, including those that were then created again. Those under an unreadable znode may
+# still exist. Each was gone by the end of the gap, or by the time at which it or an ancestor was created again.
+_CREATE_DELETIONS = """
+CREATE TEMP TABLE deletions AS
+WITH RECURSIVE deleted AS MATERIALIZED (
+    SELECT row_index, id: md5_number(path(parent, name)), parent_id: if(name = '', NULL, md5_number(parent)),
+        bound: if(is_present, (czxid, ctime), (gap_end_zxid, snapshot_ms))::STRUCT(zxid BIGINT, time_ms BIGINT)
+    FROM comparison ANTI JOIN (
+        SELECT rtrim(path(parent, name), '/') || '/' AS prefix FROM comparison
+        WHERE NOT readable AND NOT is_new AND path(parent, name) IN (SELECT parent FROM comparison)
+    ) ON starts_with(parent || '/', prefix)
+    WHERE existed AND (is_new OR NOT is_present)
+), bounded AS (
+    SELECT row_index, id, bound FROM deleted AS child ANTI JOIN deleted AS parent ON child.parent_id = parent.id
+    UNION ALL
+    SELECT child.row_index, child.id, least(child.bound, parent.bound)
+    FROM deleted AS child JOIN bounded AS parent ON child.parent_id = parent.id
+)
+SELECT row_index, deleted_zxid: bound.zxid, deleted_ms: bound.time_ms FROM bounded
+"""
+
+# Numbers the creations so that parents precede their children. It sorts no names or values, to save memory.
+_CREATION_NUMBERS = f"""(
+    SELECT row_index, creation_number: {2 * MIN_RECONCILED_NUMBER} + min(row_index) OVER ()
+        + row_number() OVER (ORDER BY strlen(parent), name <> '')
+    FROM comparison WHERE is_present AND (is_new OR is_undeleted)
+)"""
+
 # Queries that turn the table `comparison` into history rows. The column `number` orders the rows that share a zxid, and
 # each kind of row uses its own range of numbers.
 _SELECT_RECONCILED_ROWS = (
-    # Znodes that were deleted, including those that were then created again. Those under an unreadable znode may
-    # still exist. Children precede their parents, as in a real deletion.
-    f"""SELECT kind: 'deleted', zxid: if(is_present, czxid - 1, snapshot_zxid),
+    # Znodes that were deleted. Children precede their parents, as in a real deletion.
+    f"""SELECT kind: 'deleted', zxid: deleted_zxid, time_ms: deleted_ms, since_ms: gap_start_ms, is_exact: false,
         number: {MIN_RECONCILED_NUMBER} + min(row_index) OVER () + row_number() OVER (ORDER BY strlen(parent) DESC),
-        time_ms: if(is_present, ctime, snapshot_ms),
-        since_ms: gap_start_ms, is_exact: false, parent, name
-        FROM comparison ANTI JOIN (
-            SELECT rtrim(path(parent, name), '/') || '/' AS prefix FROM comparison
-            WHERE NOT readable AND NOT is_new AND path(parent, name) IN (SELECT parent FROM comparison)
-        ) ON starts_with(parent || '/', prefix)
-        WHERE existed AND (is_new OR NOT is_present)""",
+        parent, name FROM comparison JOIN deletions USING (row_index)""",
     # Znodes that were created.
-    f"""SELECT kind: 'created', zxid: czxid, number: {2 * MIN_RECONCILED_NUMBER} + row_index, time_ms: ctime,
+    f"""SELECT kind: 'created', zxid: czxid, number: creation_number, time_ms: ctime,
         is_exact: true, version: 0, session, znode_kind, parent, name, readable, data: if(mzxid = czxid, data, NULL),
         size: if(mzxid = czxid, size, -1), missing: if(mzxid = czxid OR NOT readable, missing, 'overwritten'), aversion
-        FROM comparison WHERE is_present AND is_new""",
+        FROM comparison JOIN {_CREATION_NUMBERS} USING (row_index) WHERE is_new""",
     # Znodes that were written.
     f"""SELECT kind: 'data', zxid: mzxid, number: {3 * MIN_RECONCILED_NUMBER} + row_index, time_ms: mtime, version,
         parent, name, readable, data, missing, size, is_exact: is_current,
@@ -144,12 +170,12 @@ _SELECT_RECONCILED_ROWS = (
         since_ms: gap_start_ms, version, parent, name, readable, data, missing, size, is_exact: false
         FROM comparison WHERE is_present AND existed AND NOT is_new AND is_current
         AND mzxid <= old_zxid AND (is_reverted OR greatest(version, 0) <> old_version)""",
-    # Deleted znodes that the backup brought back.
-    f"""SELECT kind: 'created', zxid: if(is_current, snapshot_zxid, least(snapshot_zxid, mzxid)),
-        number: {2 * MIN_RECONCILED_NUMBER} + row_index, time_ms: snapshot_ms, since_ms: gap_start_ms, is_exact: false,
+    # Deleted znodes that the backup brought back, and new ones without a Stat.
+    f"""SELECT kind: 'created', zxid: if(is_current AND readable, snapshot_zxid, gap_end_zxid),
+        number: creation_number, time_ms: snapshot_ms, since_ms: gap_start_ms, is_exact: false,
         version: greatest(version, 0), session, znode_kind, parent, name, readable, data, missing, size, aversion
-        FROM comparison WHERE is_undeleted""",
-    # Znodes whose ACL changed, and unreadable ones at a reused path, whose czxid the servers do not reveal.
+        FROM comparison JOIN {_CREATION_NUMBERS} USING (row_index) WHERE is_undeleted""",
+    # Znodes whose ACL changed, and unreadable ones whose czxid the servers do not reveal.
     f"""SELECT kind: 'acl', zxid: snapshot_zxid, number: {4 * MIN_RECONCILED_NUMBER} + row_index, time_ms: snapshot_ms,
         since_ms: gap_start_ms, is_exact: false, parent, name, readable, aversion
         FROM comparison WHERE is_present AND NOT is_new AND if(existed, acl_changed, NOT readable)""",
@@ -173,11 +199,12 @@ FROM snapshot ANTI JOIN counters USING (parent, name, czxid, cversion, aversion,
 WHERE cversion <> 0 OR aversion <> 0 OR name = ''
 """
 
-# Lists the znodes whose creation was recorded without an ACL or a kind. One that was deleted at an uncertain zxid may
-# be absent from the metadata because it was already gone, and must not be taken for open.
-_CREATE_MISSING_METADATA = """
+# Lists the znodes whose creation was recorded without an ACL or a kind, or whose ACL has changed unnoticed. One that
+# was deleted since may be absent from the metadata because it was already gone, and must not be taken for open.
+_CREATE_MISSING_METADATA = f"""
 CREATE OR REPLACE TEMP TABLE missing_metadata AS
-SELECT path_hash, parent, name, creation.zxid AS zxid, creation.number AS number, last_acl = '' AS needs_acl,
+SELECT path_hash, parent, name, creation.zxid AS zxid, creation.number AS number,
+    last_acl = '' OR last_aversion NOT IN (-1, coalesce(metadata.aversion, last_aversion)) AS needs_acl,
     row_number() OVER () AS row_index, coalesce(metadata.acl, $open) AS acl, coalesce(metadata.aversion, 0) AS aversion,
     metadata.znode_kind AS znode_kind, metadata.ttl_ms AS ttl_ms
 FROM (
@@ -185,11 +212,12 @@ FROM (
         arg_max(struct_pack(zxid, number, acl, znode_kind), sort_key(zxid, number))
             FILTER (kind = 'created') AS creation,
         arg_max(acl, sort_key(zxid, number)) FILTER (kind IN ('created', 'acl')) AS last_acl,
+        arg_max({ACL_VERSION}, sort_key(zxid, number)) FILTER (kind IN ('created', 'acl')) AS last_aversion,
         arg_max(kind, sort_key(zxid, number)) FILTER (kind <> 'acl') AS kind
-    FROM changes WHERE kind <> 'gap' AND zxid <= $zxid AND path_hash IN {existing} GROUP BY path_hash, parent, name
+    FROM changes WHERE kind <> 'gap' AND zxid <= $zxid AND path_hash IN {{existing}} GROUP BY path_hash, parent, name
 ) LEFT JOIN metadata USING (parent, name)
-WHERE kind <> 'deleted' AND '' IN (creation.acl, creation.znode_kind) AND (metadata.acl IS NOT NULL
-    OR path_hash NOT IN (SELECT path_hash FROM changes WHERE zxid > $zxid AND kind = 'deleted' AND NOT is_exact))
+WHERE kind <> 'deleted' AND (needs_acl OR '' IN (creation.acl, creation.znode_kind)) AND (metadata.acl IS NOT NULL
+    OR path_hash NOT IN (SELECT path_hash FROM changes WHERE zxid > $zxid AND kind = 'deleted'))
 """
 
 
@@ -254,29 +282,37 @@ class Reconciler:
         with translate_errors(), self._tables.write_transaction():
             self._tables.correct_watermark(request.time_ms)
             watermark_zxid, watermark_ms = self._database.execute("FROM watermark").fetchall()[0]
-            self._database.execute(
-                _CREATE_COMPARISON.format(existing=lifetimes.select_existing(watermark_zxid)),
-                {
-                    "zxid": request.zxid,
-                    "time_ms": request.time_ms,
-                    "since_ms": watermark_ms,
-                    "watermark": watermark_zxid,
-                },
-            )
-            self._database.execute(_APPLY_BASELINE_BUDGET, {"budget_bytes": int(self._max_bytes * BASELINE_RATIO)})
+            gap_end_zxid = request.zxid if request.gap_end_zxid is None else request.gap_end_zxid
+            # An unfinished reconciliation has left rows in the middle of the gap. Each side needs its own comparison.
+            query = f"SELECT max(zxid) FROM changes WHERE zxid > {watermark_zxid:d} AND zxid <= {gap_end_zxid:d}"
+            interruption_zxid = query_int(self._database, query)
+            first_index = request.time_ms % 100_000_000  # This keeps IDs unique to this bridge.
+            for start_zxid in (watermark_zxid, *filter(None, [interruption_zxid])):
+                bounds = {"zxid": request.zxid, "since_ms": watermark_ms, "watermark": start_zxid}
+                values = {"time_ms": request.time_ms, "gap_end_zxid": gap_end_zxid, "first_index": first_index}
+                first_index += self._record_differences(bounds, values) + 1
             if not watermark_ms:  # The baseline has old times, but its retention period starts now.
                 self._database.execute("INSERT INTO progress VALUES (0, ?)", [request.time_ms])
             gap = Row(watermark_zxid, GAP_NUMBER, max(request.time_ms, watermark_ms), "gap", since_ms=watermark_ms)
             self._database.execute(INSERT_ROWS, [msgspec.json.encode([gap]).decode()])
-            bounds = {"zxid": request.zxid, "since_ms": watermark_ms, "watermark": watermark_zxid}
-            for select_rows in _SELECT_RECONCILED_ROWS:
-                self._database.execute(_INSERT_RECONCILED_ROWS.format(rows=select_rows), bounds)
             self._database.execute(_INSERT_COUNTERS, {"time_ms": self._order_after_counters(request.time_ms)})
             # The watermark also covers changes that were observed while the snapshot was being sent.
             last_zxid = query_int(self._database, "SELECT max(zxid) FROM changes")
             self._tables.advance_watermark(max(request.zxid, last_zxid), request.time_ms)
-            self._database.execute("DROP TABLE comparison")
         self._clear_snapshot()
+
+    def _record_differences(self, bounds: dict[str, int], values: dict[str, int]) -> int:
+        """Compare the snapshot with the history up to ``bounds["watermark"]``. Return the number of paths."""
+        database = self._database
+        comparison = _CREATE_COMPARISON.format(existing=lifetimes.select_existing(bounds["watermark"]))
+        database.execute(comparison, bounds | values)
+        database.execute(_APPLY_BASELINE_BUDGET, {"budget_bytes": int(self._max_bytes * BASELINE_RATIO)})
+        database.execute(_CREATE_DELETIONS)
+        for select_rows in _SELECT_RECONCILED_ROWS:
+            database.execute(_INSERT_RECONCILED_ROWS.format(rows=select_rows), bounds)
+        path_count = query_int(database, "SELECT count(*) FROM comparison")
+        database.execute("DROP TABLE comparison; DROP TABLE deletions")
+        return path_count
 
     def add_counters(self, request: AddCounters) -> None:
         columns = {name: kind for name, kind in COUNTER_COLUMNS.items() if not name.endswith("_hash")}
@@ -336,7 +372,7 @@ class Reconciler:
                 )
             self._database.execute(
                 f"""INSERT INTO recent BY NAME SELECT {HASHES}, kind: 'acl', zxid: {request.zxid:d},
-                    time_ms: {request.time_ms:d}, number: {4 * MIN_RECONCILED_NUMBER} + row_index, is_exact: false,
+                    time_ms: {request.time_ms:d}, number: {GAP_NUMBER - 1} - row_index, is_exact: false,
                     version: aversion, parent, name, acl
                 FROM missing_metadata WHERE needs_acl AND aversion <> 0"""
             )

@@ -1,12 +1,14 @@
-"""Bound the backlog of changes that wait for the history process."""
+"""The bounded backlog of changes that wait for their final zxid, or for the history process."""
 
 from __future__ import annotations
 
 import secrets
+from typing import NamedTuple
 
 import msgspec
 
 from zkbridge.features.history.messages import MIN_RECONCILED_NUMBER, Row, SessionEvent
+from zkbridge.features.history.row_order import lower_estimates
 from zkbridge.features.history.values import MAX_INLINE_BYTES
 
 # If more than this many bytes are waiting to be stored, new rows are dropped and a gap is recorded.
@@ -16,6 +18,14 @@ MAX_PENDING_BYTES = 64_000_000
 MAX_PENDING_VALUE_BYTES = 48_000_000
 
 ROW_OVERHEAD_BYTES = 300
+
+
+class SettledRows(NamedTuple):
+    """Rows whose positions are final. See `zkbridge.features.history.messages.Append` for ``czxids``."""
+
+    rows: list[Row]
+    czxids: dict[int, int]
+    size_bytes: int
 
 
 class RowBuffer:
@@ -30,12 +40,18 @@ class RowBuffer:
         self.session_events: list[SessionEvent] = []
         self.overwrite_from_zxid = 0
         self.size_bytes = 0
+        # Maps the number of each finding (see `zkbridge.features.history.row_order`) to its znode's czxid, or to 0.
+        self._findings: dict[int, int] = {}
         # The random start keeps the IDs of watch rows unique to this run. See `zkbridge.features.history.change_ids`.
         self._row_number = secrets.randbelow(MIN_RECONCILED_NUMBER // 2)
 
     @property
     def has_unsent_data(self) -> bool:
         return bool(self.rows or self.session_events or self.overwrite_from_zxid)
+
+    @property
+    def has_findings(self) -> bool:
+        return bool(self._findings)
 
     def take_number(self) -> int:
         self._row_number = (self._row_number + 1) % MIN_RECONCILED_NUMBER
@@ -50,11 +66,36 @@ class RowBuffer:
 
     def add(self, row: Row, in_flight_bytes: int) -> bool:
         """Add a row, or return False if the backlog is full."""
-        self.size_bytes += ROW_OVERHEAD_BYTES + len(row.parent) + len(row.name) + len(row.acl) + len(row.data or b"")
+        self.size_bytes += _measure_bytes(row)
         if self.size_bytes + in_flight_bytes < MAX_PENDING_BYTES:
             self.rows.append(row)
             return True
         return False
+
+    def mark_finding(self, number: int, czxid: int) -> None:
+        self._findings[number] = czxid
+
+    def take_settled(self, settled_zxid: int) -> SettledRows:
+        """Remove and return the rows, except for the estimates and findings after ``settled_zxid``."""
+        rows, self.rows = self._split(settled_zxid)
+        findings = self._findings
+        self._findings = {row.number: findings.pop(row.number) for row in self.rows if row.number in findings}
+        total_bytes, self.size_bytes = self.size_bytes, sum(map(_measure_bytes, self.rows))
+        czxids = {number: czxid for number, czxid in findings.items() if czxid}
+        return SettledRows(rows, czxids, total_bytes - self.size_bytes)
+
+    def drop_unsettled(self, settled_zxid: int) -> None:
+        self.rows, _ = self._split(settled_zxid)
+
+    def _split(self, settled_zxid: int) -> tuple[list[Row], list[Row]]:
+        if not self._findings and all(row.is_exact for row in self.rows):
+            return self.rows, []
+        settled: list[Row] = []
+        unsettled: list[Row] = []
+        for row in lower_estimates(self.rows, self._findings):
+            is_settled = row.zxid <= settled_zxid or (row.is_exact and row.number not in self._findings)
+            (settled if is_settled else unsettled).append(row)
+        return settled, unsettled
 
     def overwrite_from(self, first_zxid: int) -> None:
         self.overwrite_from_zxid = min(self.overwrite_from_zxid or first_zxid, first_zxid)
@@ -72,7 +113,12 @@ class RowBuffer:
         self.rows = []
         self.session_events = []
         self.size_bytes = 0
+        self._findings = {}
 
     def mark_sent(self) -> None:
-        self.discard()
+        self.session_events = []
         self.overwrite_from_zxid = 0
+
+
+def _measure_bytes(row: Row) -> int:
+    return ROW_OVERHEAD_BYTES + len(row.parent) + len(row.name) + len(row.acl) + len(row.data or b"")

@@ -54,14 +54,14 @@ def build_change_row(change: Change, number: int, znode: Znode | None, hidden: P
     leader_time_ms = 0
     size = -1
     if znode is not None:
-        # If a write reveals that the znode has become unreadable, no separate ACL change is reported.
-        if kind == "acl" or znode.mzxid == zxid or (is_write and znode.is_unreadable):
+        if kind == "acl" or reflects_this_write or (is_write and znode.is_unreadable):
             readable = not znode.is_unreadable
         if is_write and reflects_this_write:
             leader_time_ms = znode.mtime
             size = znode.data_length
         elif kind == "created" and change.is_zxid_exact and znode.czxid == zxid:
             leader_time_ms = znode.ctime
+            readable = not znode.is_unreadable
     creator = parse_hex(change.owner) if kind == "created" else 0
     row = Row(
         zxid,
@@ -79,12 +79,22 @@ def build_change_row(change: Change, number: int, znode: Znode | None, hidden: P
         znode_kind="ephemeral" if creator else "",
         size=size,
         leader_time_ms=leader_time_ms,
-        aversion=znode.aversion if znode and not znode.is_unreadable and kind in ("created", "acl") else -1,
+        aversion=znode.aversion if znode and readable and kind in ("created", "acl") else -1,
     )
     if not is_write:
         return row
     is_unreadable = znode is not None and znode.is_unreadable
     return with_value(row, znode if reflects_this_write or is_unreadable else None, hidden)
+
+
+def postpone(row: Row, zxid: int, time_ms: int) -> Row:
+    """Move the row of a change that an ACL concealed to a later place, which becomes its estimate."""
+    # The value that the znode has there is still to be fetched. See `zkbridge.features.history.backfill`.
+    missing = "was-unreadable" if row.missing == "overwritten" else row.missing
+    leader_time_ms = row.leader_time_ms or (row.time_ms if row.is_exact else 0)
+    return msgspec.structs.replace(
+        row, zxid=zxid, is_exact=False, time_ms=time_ms, leader_time_ms=leader_time_ms, missing=missing
+    )
 
 
 def build_transaction_rows(

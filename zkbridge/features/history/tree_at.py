@@ -375,9 +375,9 @@ def _position_of(row: Row) -> tuple[int, int]:
 
 def _exists(state: Mapping[str, Row]) -> bool:
     """Return whether a znode exists, given its last row of each kind."""
-    if "deleted" not in state:
-        return bool(state)
-    return _position_of(state["deleted"]) < _position_of(get_last_write(state))
+    if "created" not in state and "data" not in state:
+        return False
+    return "deleted" not in state or _position_of(state["deleted"]) < _position_of(get_last_write(state))
 
 
 def get_last_write(state: Mapping[str, Row]) -> Row:

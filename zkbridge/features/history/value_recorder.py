@@ -1,18 +1,28 @@
-"""Schedule the backfill of the values that the history lacks."""
+"""Schedule the backfill of the values that the history lacks, and record what an ACL has concealed."""
 
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable, Sequence
 from itertools import islice
 from typing import Protocol
 
 from zkbridge.features.history import messages
 from zkbridge.features.history.backfill import RevealedValues, ValueSource, fetch_values
-from zkbridge.features.history.messages import ChangePage, FillValues, ReadRowsToBackfill, Row
+from zkbridge.features.history.messages import (
+    MAX_WRITES_PAGE_ROWS,
+    ChangePage,
+    FillValues,
+    ReadChildWrites,
+    ReadRowsToBackfill,
+    Row,
+)
 from zkbridge.features.history.process_client import ProcessClient
 from zkbridge.features.history.rows import is_recordable
-from zkbridge.mirror.tree import Tree
+from zkbridge.mirror.tree import Difference, Tree
 from zkbridge.model.hidden import PathFilter
+from zkbridge.model.visibility import ancestors
+from zkbridge.model.znode import join, name_of, parent_of
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.storage.config import CHANGES_BUDGET_RATIO, HistoryConfig
 from zkbridge.zookeeper.session import ZooKeeperError
@@ -45,7 +55,9 @@ class Recording(Protocol):
 
     def is_from_stream(self, zxid: int) -> bool: ...
 
-    def add_missed_write(self, row: Row) -> None: ...
+    def add_finding(self, row: Row, czxid: int = 0) -> None: ...
+
+    async def wait_until_settled(self) -> None: ...
 
     def flush(self) -> None: ...
 
@@ -73,6 +85,7 @@ class ValueRecorder:
         # The znodes that may have become readable, and how far a check of all others has come. None means done.
         self._revealed_paths: set[Path] = set()
         self._unreadable_cursor: messages.Position | None = (-1, 0)
+        tree.observers.append(self._on_differences)
 
     def wake(self) -> None:
         self._backfill_due.set()
@@ -88,6 +101,12 @@ class ValueRecorder:
         elif self._config and is_recordable(path):
             self._revealed_paths.add(path)
         self._backfill_due.set()
+
+    def _on_differences(self, differences: Sequence[Difference] | None) -> None:
+        for difference in differences or ():
+            old, new = difference.old, difference.new
+            if old is not None and old.is_unreadable and (new is None or not new.is_unreadable):
+                self.note_revealed(difference.path)
 
     async def run(self) -> None:
         """Fetch the values that are missing from stored rows. See `zkbridge.features.history.backfill`."""
@@ -114,10 +133,18 @@ class ValueRecorder:
         if not self._recording.is_current:
             return False
         generation, settled_zxid = self._tree.generation, self._tree.zxid
-        await self._mirror.wait_until_applied()
-        self._recording.flush()
+
+        def was_missed(zxid: int) -> bool:
+            return zxid <= settled_zxid and not self._recording.is_from_stream(zxid)
+
         paths = list(islice(self._revealed_paths, MAX_PAGE_PATHS))
         self._revealed_paths.difference_update(paths)
+        # The deletions of the znodes that are absent now have been received, but may not have been stored yet.
+        absent = await self._list_absent_descendants(paths, was_missed)
+        await self._recording.wait_until_settled()
+        self._recording.flush()
+        if absent:
+            absent &= await self._list_absent_descendants(paths, was_missed)
         request = messages.ReadUnreadableWrites(cursor) if cursor and not paths else messages.ReadLastWrites(paths)
         page = await self._process.request(request)
         if not isinstance(page, ChangePage) or not self._recording.is_current or generation != self._tree.generation:
@@ -125,14 +152,43 @@ class ValueRecorder:
             return False
         if not paths and self._unreadable_cursor == cursor:
             self._unreadable_cursor = (page.rows[-1].zxid, page.rows[-1].number) if page.rows else None
-        updated, added = self._revealed.find(
-            page.rows, lambda zxid: zxid <= settled_zxid and not self._recording.is_from_stream(zxid)
-        )
-        for row in added:
-            self._recording.add_missed_write(row)
+        updated, added = self._revealed.find(page.rows, was_missed)
+        for row in (*self._build_missed_deletions(absent), *added):
+            self._recording.add_finding(row)
         if updated:
             await self._process.request(FillValues(updated))
         return len(self._revealed_paths) >= MAX_PAGE_PATHS or self._unreadable_cursor is not None
+
+    async def _list_absent_descendants(self, roots: list[Path], was_missed: Callable[[int], bool]) -> set[Path]:
+        """Return the children that only the history has, with their descendants. No event reported their deletion."""
+        absent: set[Path] = set()
+        unvisited = list(roots)
+        while parents := unvisited[-MAX_PAGE_PATHS:]:
+            del unvisited[-MAX_PAGE_PATHS:]
+            after = (-1, 0)
+            while isinstance(page := await self._process.request(ReadChildWrites(parents, after)), ChangePage):
+                paths = (join(row.parent, row.name) for row in page.rows if was_missed(row.zxid))
+                found = {path for path in paths if path not in self._tree} - absent
+                absent |= found
+                unvisited += found
+                if len(page.rows) < MAX_WRITES_PAGE_ROWS:
+                    break
+                after = page.rows[-1].zxid, page.rows[-1].number
+        return absent
+
+    def _build_missed_deletions(self, absent: set[Path]) -> list[Row]:
+        """Return rows for the znodes that are certainly gone, children first. Retry those that may still be loading."""
+        tree = self._tree
+        rows = []
+        for path in sorted(absent, key=len, reverse=True):
+            nearest = next(((above, znode) for above in ancestors(path) if (znode := tree.get(above))), None)
+            if path in tree or nearest is None or nearest[1].is_unreadable:
+                continue
+            if nearest[1].num_children > tree.count_children(nearest[0]):
+                self.note_revealed(nearest[0])
+            else:
+                rows.append(Row(tree.zxid, 0, 0, "deleted", parent_of(path), name_of(path), is_exact=False))
+        return rows
 
     async def _backfill_page(self) -> bool:
         """Fetch and store one page of missing values. Return whether any rows were processed."""

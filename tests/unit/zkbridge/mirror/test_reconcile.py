@@ -10,10 +10,11 @@ from hypothesis import strategies as st
 from zkbridge.mirror.change_log import ChangeEntry
 from zkbridge.mirror.reconcile import EventQueue, Reconciler, infer_gap_entries
 from zkbridge.mirror.tree import Difference, Tree
-from zkbridge.model.observations import WatchEvent
+from zkbridge.model.observations import WatchEvent, WatchEventKind
 from zkbridge.model.znode import Znode, join, parent_of
 
 PATHS = ("/a", "/a/x", "/a/y", "/b", "/b/x")
+DELETED = WatchEvent("deleted", "/q", 2.0)
 
 
 class FakeZooKeeper:
@@ -172,8 +173,8 @@ def test_recreated_znode_with_equal_version_is_detected() -> None:
     tree = Tree()
     tree.apply({"/": Znode(), "/q": Znode(czxid=5, mzxid=5)})
     differences = tree.apply({"/q": Znode(czxid=8, mzxid=8)})
-    (entry,) = Reconciler().build_entries([], EventQueue(), differences, tree, 8, now=1.0)
-    assert (entry.kind, entry.zxid) == ("created", 8)
+    entries = Reconciler().build_entries([], EventQueue(), differences, tree, 8, now=1.0)
+    assert [(entry.kind, entry.zxid) for entry in entries] == [("deleted", 8), ("created", 8)]
     gap_entries = infer_gap_entries(ChangeEntry("gap", "/", 1.0), differences)
     assert [entry.kind for entry in gap_entries] == ["gap", "deleted", "created"]
 
@@ -239,3 +240,47 @@ def test_replacement_of_an_unreadable_znode_is_not_an_acl_change(czxid: int, kin
     difference = Difference("/a", Znode(czxid=5, is_unreadable=True), Znode(czxid=czxid))
     entries = infer_gap_entries(ChangeEntry("gap", "/", 0), [difference])
     assert {entry.kind for entry in entries} & {"acl", "created"} == {kind}
+
+
+def log_batch(
+    before: dict[str, Znode], read: dict[str, Znode | None], *events: WatchEvent, pending: tuple[WatchEvent, ...] = ()
+) -> list[tuple[str, str, int, bool]]:
+    tree = Tree()
+    tree.apply({"/": Znode()} | before)
+    entries = Reconciler().build_entries(events, EventQueue(pending), tree.apply(read), tree, 20, now=3.0)
+    return [(entry.kind, entry.path, entry.zxid, entry.is_inferred) for entry in entries]
+
+
+def test_revealed_znode_does_not_lower_the_bound_of_an_event() -> None:
+    entries = log_batch({}, {"/revealed": Znode(2, 2)}, WatchEvent("created", "/q", 1.0), pending=(DELETED,))
+    assert entries == [("created", "/q", 20, False), ("created", "/revealed", 2, True)]
+
+
+@pytest.mark.parametrize(
+    ("kind", "read", "inferred"),
+    [
+        ("deleted", Znode(2, 2, is_unreadable=True), [("created", 20)]),
+        ("data", None, [("deleted", 20)]),
+        ("data", Znode(8, 9), [("deleted", 20), ("created", 8)]),
+        ("created", Znode(8, 8), [("deleted", 20)]),
+    ],
+)
+def test_changes_that_an_acl_conceals_around_an_event_are_inferred(
+    kind: WatchEventKind, read: Znode | None, inferred: list[tuple[str, int]]
+) -> None:
+    entries = log_batch({"/q": Znode(2, 2)}, {"/q": read}, WatchEvent(kind, "/q", 1.0))
+    assert [(kind, zxid) for kind, _, zxid, is_inferred in entries if is_inferred] == inferred
+
+
+def test_acl_of_a_later_znode_is_not_logged_for_its_predecessor() -> None:
+    tree = Tree()
+    tree.apply({"/": Znode(), "/q": Znode(2, 2)})
+    reconciler, pending = Reconciler(), EventQueue([DELETED, WatchEvent("created", "/q", 2.0)])
+    for aversion in (0, 1):
+        differences = tree.apply({"/q": Znode(8, 8, aversion=aversion)})
+        assert reconciler.build_entries([], pending, differences, tree, 20, now=3.0) == []
+
+
+def test_masked_event_does_not_postpone_the_deletion_of_its_ancestor() -> None:
+    entries = log_batch({"/q": Znode(2, is_unreadable=True)}, {"/q": None}, pending=(WatchEvent("children", "/q", 1),))
+    assert entries == [("deleted", "/q", 20, True)]

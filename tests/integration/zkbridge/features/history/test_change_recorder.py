@@ -26,6 +26,7 @@ from zkbridge.features.history.change_recorder import ChangeRecorder, RecordingS
 from zkbridge.features.history.change_store import ChangeStore
 from zkbridge.features.history.change_tables import CHANGES_FILE
 from zkbridge.features.history.messages import GAP_NUMBER, ReadChanges, ReadSessions, ReadSubtree, Row, Setup
+from zkbridge.features.history.visible_history import VisibleHistory
 from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.transactions import AclState, Transaction, TransactionGap, Write
@@ -86,7 +87,7 @@ class Harness:
                 pass
 
     def create(self, path: str, zxid: int, data: bytes, owner: str = "") -> None:
-        self.tree.apply({path: Znode(zxid, zxid, ctime=5, mtime=5, data_length=len(data), data=data)})
+        self.tree.apply({path: Znode(zxid, zxid, ctime=5, mtime=5, data_length=len(data), data=data)}, zxid)
         self.recorder.on_changes([Change(zxid, 5.0, "created", path, f"0x{zxid:x}", version=0, owner=owner)])
 
     async def read_changes(self) -> list[tuple[str, bytes | None, str]]:
@@ -112,13 +113,11 @@ async def test_rows_are_withheld_while_others_can_be_inserted_before_them(tmp_pa
     harness.recorder.on_changes([Change(1, 5.0, "deleted", "/a", "0x9", is_zxid_exact=False)])
     assert await read_names() == []
     harness.create("/b", 4, b"")
-    assert await read_names() == ["b"]
-    harness.tree.apply({"/a": None}, 9)
-    assert await read_names() == ["b", "a"]
+    assert await read_names() == ["a", "b"]
     # Reconciliation will insert a gap before this row.
     harness.recorder._state = RecordingState.RECONCILING
     harness.create("/c", 12, b"")
-    assert await read_names() == ["b", "a"]
+    assert await read_names() == ["a", "b"]
     await harness.stop()
 
 
@@ -278,7 +277,7 @@ async def test_overwritten_write_is_not_recorded_with_the_value_of_the_next_writ
     """
     harness = Harness(tmp_path)
     await until(harness.is_complete)
-    harness.tree.apply({"/a": Znode(1, 3, version=2, data_length=1, data=b"2")})
+    harness.tree.apply({"/a": Znode(1, 3, version=2, data_length=1, data=b"2")}, 3)
     harness.recorder.on_changes([Change(1, 5.0, "data", "/a", "0x3", is_zxid_exact=False, version=1)])
     harness.recorder.on_changes([Change(2, 5.0, "data", "/a", "0x3", version=2)])
     _, *rows = (await harness.recorder.queries.read(ReadChanges("/a"))).rows
@@ -296,7 +295,7 @@ async def test_transaction_stream_replaces_rows_recorded_in_watch_mode(tmp_path:
     await until(harness.is_complete)
     deliver = harness.recorder.on_transactions
     harness.create("/b", 2, b"b")
-    harness.tree.apply({"/a": Znode(1, 4, version=2, data_length=1, data=b"2")})
+    harness.tree.apply({"/a": Znode(1, 4, version=2, data_length=1, data=b"2")}, 4)
     harness.recorder.on_changes([Change(2, 5.0, "data", "/a", "0x4", version=2, writes=2)])
     assert await harness.read_changes() == [("", b"", ""), ("a", b"old", ""), ("b", b"b", ""), ("a", b"2", "")]
     harness.is_streaming = True
@@ -432,4 +431,45 @@ async def test_stalled_history_process_is_reported(tmp_path: Path, monkeypatch: 
         processes[0].send_signal(signal.SIGCONT)
     await until(lambda: harness.errors[-1] is None)
     assert [name for name, _, _ in await harness.read_changes()] == ["", "a", "b"]
+    await harness.stop()
+
+
+async def test_change_just_before_a_gap_does_not_hide_one_within_it(tmp_path: Path) -> None:
+    harness = Harness(tmp_path)
+    await until(harness.is_complete)
+    harness.create("/b", 2, b"old")
+    harness.tree.apply({"/b": Znode(2, 3, ctime=5, mtime=5, version=1, data_length=3, data=b"new")}, 3)
+    harness.recorder.on_changes([Change(9, 5.0, "gap", "/", "0x2", gap_end_zxid="0x3")])
+    await until(harness.is_complete)
+    assert [data for name, data, _ in await harness.read_changes() if name == "b"] == [b"old", b"new"]
+    await harness.stop()
+
+
+@pytest.mark.parametrize("first", ["stream", "watch"])
+async def test_deletion_whose_estimate_is_after_the_start_of_the_stream_is_not_lost(tmp_path: Path, first: str) -> None:
+    harness = Harness(tmp_path)
+    await until(harness.is_complete)
+    for source in sorted(("stream", "watch"), key=lambda source: source != first):
+        if source == "stream":
+            harness.is_streaming = True
+            harness.recorder.on_transactions([TransactionGap(0, 5), Transaction(9, 5.0, 7)], "", lambda acl: True)
+        else:
+            harness.tree.apply({"/a": None}, 9)
+            harness.recorder.on_changes([Change(1, 5.0, "deleted", "/a", "0x9", is_zxid_exact=False)])
+    await until(harness.is_complete)
+    past = await harness.recorder.queries.read_subtree(ReadSubtree("/", (10, 0)))
+    assert [znode.path for znode in past.znodes] == ["/"]
+    await harness.stop()
+
+
+async def test_private_znode_that_is_deleted_before_the_reconciliation_still_hides_its_children(tmp_path: Path) -> None:
+    harness = Harness(tmp_path)
+    harness.is_streaming = True
+    gap = TransactionGap(0, 1, custom_acls={"/private": AclState((AclEntry("digest", "bob:x", "r"),), 0)})
+    deletions = [Transaction(2, 5.0, 7, (Write("deleted", "/private/name"), Write("deleted", "/private")))]
+    harness.recorder.on_transactions([gap, *deletions], "", lambda acl: False)
+    harness.tree.apply({}, 2)
+    await until(lambda: harness.is_complete() and harness.recorder._pending_metadata is None)
+    page = await VisibleHistory(harness.recorder.queries, harness.tree).read(ReadChanges("/", True, kind="deleted"))
+    assert [row.name for row in page.rows] == ["private"]
     await harness.stop()

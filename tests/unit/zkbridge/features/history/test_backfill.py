@@ -121,7 +121,8 @@ async def test_unreadable_value_is_fetched_only_for_the_same_write_and_within_th
         "was-unreadable",
         "was-unreadable",
     ]
-    assert [(row.name, row.zxid) for row in added] == [("written", 9)]
+    replacement = [("recreated", kind, 8) for kind in ("deleted", "created", "data")]
+    assert [(row.name, row.kind, row.zxid) for row in added] == [*replacement, ("written", "data", 9)]
     store.close()
 
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from contextlib import closing
 from pathlib import Path
 
-from tests.support.simulated_history import SimulatedHistory
-from zkbridge.features.history.messages import ReadChanges, Reconcile, SnapshotChunk
+from tests.support.simulated_history import START_MS, SimulatedHistory
+from zkbridge.features.history.messages import ReadChanges, ReadSubtree, Reconcile, Row, SnapshotChunk
 from zkbridge.model.znode import Znode, pack
 
 
@@ -28,3 +28,72 @@ def test_negative_acl_version_is_not_a_change(tmp_path: Path) -> None:
         history.store.reconciler.stage_snapshot(SnapshotChunk(znodes, is_first=True))
         history.store.reconciler.reconcile(Reconcile(history.zxid + 1, history.now_ms))
         assert {row.kind for row in history.store.reader.read(ReadChanges("/config")).rows} - {"gap"} == {"created"}
+
+
+def reconcile(history: SimulatedHistory, znodes: dict[str, Znode], zxid: int, gap_end_zxid: int | None = None) -> None:
+    unreadable = frozenset(path for path, znode in znodes.items() if znode.is_unreadable)
+    chunk = SnapshotChunk({path: pack(znode) for path, znode in znodes.items()}, unreadable, is_first=True)
+    history.store.reconciler.stage_snapshot(chunk)
+    history.store.reconciler.reconcile(Reconcile(zxid, history.now_ms + 10, gap_end_zxid))
+
+
+def make_znode(czxid: int, mzxid: int = 0, version: int = 0) -> Znode:
+    data = b"%d" % (mzxid or czxid)
+    return Znode(
+        czxid, mzxid or czxid, ctime=START_MS, mtime=START_MS, version=version, data=data, data_length=len(data)
+    )
+
+
+def read_values(history: SimulatedHistory, zxid: int) -> dict[str, bytes | None]:
+    return {znode.path: znode.data for znode in history.store.reader.read_subtree(ReadSubtree("/", (zxid, 0))).znodes}
+
+
+def test_replaced_subtree_is_deleted_before_it_is_created(tmp_path: Path) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        for path in ("/a", "/a/again", "/a/gone", "/a/gone/leaf"):
+            history.write("created", path)
+        history.flush()
+        reconcile(history, {"/a/again": make_znode(12), "/a/multi": make_znode(9), "/a": make_znode(9)}, 20)
+        rows = history.store.reader.read(ReadChanges("/", recursive=True, after=(5, 0))).rows
+        assert [(row.kind, row.zxid, row.parent) for row in rows] == [
+            ("deleted", 9, "/a/gone"),
+            ("deleted", 9, "/a"),
+            ("deleted", 9, "/a"),
+            ("deleted", 9, "/"),
+            ("created", 9, "/"),
+            ("created", 9, "/a"),
+            ("created", 12, "/a"),
+        ]
+
+
+def test_deletion_in_a_gap_precedes_the_creation_that_the_stream_has_recorded(tmp_path: Path) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        history.write("created", "/a", b"1")
+        history.flush()
+        history.store.writer.append([Row(8, 0, START_MS, "created", "/", "a", data=b"8")], 0)
+        reconcile(history, {"/a": make_znode(8)}, 20, gap_end_zxid=5)
+        assert [read_values(history, zxid) for zxid in (7, 21)] == [{}, {"/a": b"8"}]
+
+
+def test_changes_after_an_interrupted_reconciliation_are_found(tmp_path: Path) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        for path in ("/written", "/recreated"):
+            history.write("created", path, b"old", version=0)
+        history.flush()
+        rows = [
+            Row(7, 0, START_MS, "data", "/", "written", version=1, data=b"7"),
+            Row(8, 0, START_MS, "deleted", "/", "recreated"),
+            Row(9, 0, START_MS, "created", "/", "deleted", version=0, data=b"9"),
+        ]
+        history.store.writer.append(rows, 0)
+        reconcile(history, {"/written": make_znode(1, 14, version=2), "/recreated": make_znode(15)}, 20)
+        assert read_values(history, 21) == {"/written": b"14", "/recreated": b"15"}
+
+
+def test_znode_without_a_stat_is_not_older_than_the_gap(tmp_path: Path) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        history.write("created", "/reused")
+        history.write("deleted", "/reused")
+        history.flush()
+        reconcile(history, dict.fromkeys(("/new", "/reused"), Znode(is_unreadable=True)), 20)
+        assert [set(read_values(history, zxid)) for zxid in (3, 21)] == [set(), {"/new", "/reused"}]
