@@ -21,7 +21,7 @@ FRONTEND_SOURCES := $(shell find static/src -type f ! -name protocol.d.ts ! -nam
 NODE := static/node_modules/.zooscope
 DIST := static/dist/.zooscope
 
-.PHONY: help demo dev release docs docs-images screenshots pin audit schemas check coverage fuzz soak bench test-plans test-retention test-undo
+.PHONY: help demo dev release docs docs-images screenshots pin audit schemas check coverage fuzz soak bench test-plans test-retention test-undo test-history
 .PHONY: test test-integration test-integration-3.9 test-all test-frontend test-frontend-to-log test-python
 .PHONY: test-postgres test-kerberos test-deployment test-applications test-datadir test-faults test-release
 .PHONY: test-endurance test-application-faults test-compatibility test-newest-python test-firefox test-overhead
@@ -56,6 +56,7 @@ help:
 	@echo "  make test-plans         Apply 1,000 plans of subtree operations while another client changes the tree"
 	@echo "  make test-retention     Restore rare changes after a simulated month beside a busy cluster"
 	@echo "  make test-undo          Undo random accidents through the command line: SEED=7 ZNODES=60 FOLLOW=1 (use the learner)"
+	@echo "  make test-history       Compare the past trees with what racing clients left, on ZooKeeper 3.8 and 3.9: SEED=7 ROUNDS=250"
 	@echo "  make test-faults        Compare events, incidents and notifications with injected faults on ZooKeeper 3.8 and 3.9"
 	@echo "                            FAULTS=20 (per configuration) SEED=7 ONLY=hang:leader:15 CONFIGURATIONS=3.9-srvr JOBS=4"
 	@echo "  make test-application-faults"
@@ -226,6 +227,11 @@ test-plans: .venv/.zooscope-test .venv/.java $(DIST)
 
 test-undo: .venv/.zooscope-test .venv/.java $(DIST)
 	SEED=$(SEED) ZNODES=$(ZNODES) FOLLOW=$(FOLLOW) .venv/bin/python -m pytest --capture=no --timeout=1800 tests/long/undo
+
+HISTORY_TESTS = SEED=$(SEED) ROUNDS=$(ROUNDS) .venv/bin/python -m pytest --capture=no --timeout=3600 tests/long/history
+test-history: .venv/.classes .venv/.zookeeper-3.9
+	$(HISTORY_TESTS)
+	ZOOKEEPER_HOME=$(CURDIR)/.venv/zookeeper-3.9 $(HISTORY_TESTS)
 
 test-retention: .venv/.zooscope-test
 	SIZE_MB=$(SIZE_MB) .venv/bin/python -m pytest --capture=no --timeout=0 tests/long/retention

@@ -1,4 +1,4 @@
-"""Run a whole bridge in the test's event loop, without a web process or storage."""
+"""Run a whole bridge in the test's event loop, without a web process. It stores nothing by default."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.protocol.topics import parse_topic
 from zkbridge.runtime.connection import ConnectionConfig
+from zkbridge.storage.config import HistoryConfig
 
 
 class EmbeddedBridge(Bridge):
@@ -41,13 +42,25 @@ class EmbeddedBridge(Bridge):
 
 @asynccontextmanager
 async def running_bridge(
-    hosts: str, hidden: PathFilter = NO_FILTER, election_path: str = "", **settings: Any
+    hosts: str,
+    hidden: PathFilter = NO_FILTER,
+    election_path: str = "",
+    history: HistoryConfig | None = None,
+    **settings: Any,
 ) -> AsyncIterator[EmbeddedBridge]:
     """Yield a connected bridge. ``settings`` are fields of `ConnectionConfig`."""
     connection = ConnectionConfig(parse_connect_string(hosts), **settings)
     notifications = NotificationConfig(election_path=election_path)
     bridge = EmbeddedBridge(
-        BridgeConfig("tested", Path("unused"), connection, hidden, allow_changes=True, notifications=notifications)
+        BridgeConfig(
+            "tested",
+            Path("unused"),
+            connection,
+            hidden,
+            allow_changes=True,
+            notifications=notifications,
+            history=history or HistoryConfig(),
+        )
     )
     stopping = asyncio.Event()
     task = asyncio.create_task(bridge.services.run_until(stopping))

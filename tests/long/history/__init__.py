@@ -1,0 +1,1 @@
+"""Compare the past trees with what racing clients really left. Run with ``make test-history``."""
