@@ -37,6 +37,7 @@ class ChangeEntry(msgspec.Struct):
     writes: int = 1
     owner: int = 0
     is_inferred: bool = False
+    has_event: bool = True
     gap_ms: float | None = None
     until_zxid: int = 0
     is_overload: bool = False
@@ -87,6 +88,7 @@ class ChangeLog:
             owner=format_hex(entry.owner) if entry.owner else "",
             since_previous_ms=None if self._last_at is None else max(0.0, entry.at - self._last_at),
             inferred=entry.is_inferred,
+            has_event=entry.has_event,
             gap_ms=entry.gap_ms,
             gap_end_zxid=format_hex(entry.until_zxid) if entry.until_zxid else "",
             overloaded=entry.is_overload,

@@ -9,7 +9,7 @@ its mzxid for a write, and its parent's pzxid for a delete. If a later change ha
 marked as uncertain and gets an upper bound instead: the zxid of the next event whose zxid is known, or else that of the
 last reply. Such a bound can exceed the zxids of the next batch, so `zkbridge.features.history.row_order` lowers it.
 
-Since 3.8.4, servers send no events for an unreadable znode. Whatever the events do not explain gets an inferred entry.
+Since 3.8.4, servers send no events for an unreadable znode. Whatever the events do not explain gets an entry too.
 """
 
 from __future__ import annotations
@@ -23,10 +23,9 @@ import msgspec
 from zkbridge.mirror.change_log import ChangeEntry
 from zkbridge.mirror.tree import Difference, Tree
 from zkbridge.model.observations import WatchEvent, WatchEventKind
+from zkbridge.model.visibility import with_ancestors
 from zkbridge.model.znode import Znode, parent_of, version_distance
 from zkbridge.protocol.base import Ms
-
-_EVENT_KINDS = ("created", "data", "deleted")
 
 
 class EventQueue:
@@ -157,8 +156,8 @@ class Reconciler:
             )
             self._retain_state(path, after, pending, tree)
             if path in changed and _has_new_acl(changed[path], after.znode):
-                found.append(ChangeEntry("acl", path, now, is_zxid_certain=False, owner=before.owner))
-        deletions: list[ChangeEntry] = []
+                found.append(ChangeEntry("acl", path, now, is_zxid_certain=False, owner=before.owner, has_event=False))
+        unreported: list[list[ChangeEntry]] = []
         for path, difference in changed.items():
             if path in indexes_by_path:
                 continue
@@ -166,14 +165,16 @@ class Reconciler:
                 logged = self._state_before(path, changed, tree)
                 self._retain_state(path, logged, pending, tree)
                 if _has_new_acl(difference, logged.znode):
-                    found.append(ChangeEntry("acl", path, now, is_zxid_certain=False, owner=logged.owner))
+                    found.append(
+                        ChangeEntry("acl", path, now, is_zxid_certain=False, owner=logged.owner, has_event=False)
+                    )
             else:
                 include_children = path not in last_child_event and not pending.has_child_event(path)
-                for entry in _infer_entries(difference, now, include_children=include_children):
-                    (deletions if entry.kind == "deleted" else found).append(entry)
+                if entries := _infer_entries(difference, now, include_children=include_children):
+                    unreported.append(entries)
         indexed_entries.sort(key=lambda item: item[0])
-        # A deletion without an event comes first, because the events may include the deletion of its parent.
-        result = [*deletions, *(entry for _, entry in indexed_entries), *found]
+        earlier, later = _order_around_events(unreported, indexes_by_path)
+        result = [*earlier, *(entry for _, entry in indexed_entries), *later, *found]
         _fill_unknown_zxids(result, zxid)
         return result
 
@@ -389,10 +390,32 @@ def _infer_entries(difference: Difference, now: Ms, *, include_children: bool = 
     entry = _entry_for_difference(difference, now, include_children=include_children)
     if entry is None:
         return []
-    entry.is_inferred = entry.kind in _EVENT_KINDS
+    entry.has_event = False
+    entry.is_inferred = difference.old is None  # The znode may have existed for a long time.
     if entry.kind == "created" and difference.old is not None:
         return [*_infer_entries(Difference(difference.path, difference.old, None), now), entry]
     return [entry]
+
+
+def _order_around_events(
+    unreported: Sequence[Sequence[ChangeEntry]], event_paths: Iterable[str]
+) -> tuple[list[ChangeEntry], list[ChangeEntry]]:
+    """Split the entries of each path without events into those before a batch's events, and those after them.
+
+    A creation precedes the events of the znode's children, and a deletion that of its parent, but not its children's.
+    """
+    deletions: list[ChangeEntry] = []
+    creations: list[ChangeEntry] = []
+    later: list[ChangeEntry] = []
+    above_events = with_ancestors(event_paths) if unreported else set()
+    for entries in unreported:
+        if entries[-1].kind == "created":
+            creations += entries
+        elif entries[-1].kind == "deleted" and entries[-1].path not in above_events:
+            deletions += entries
+        else:
+            later += entries
+    return [*deletions, *creations], later
 
 
 def _is_other_znode(old: Znode | None, new: Znode) -> bool:
@@ -438,9 +461,8 @@ def _fill_unknown_zxids(entries: Sequence[ChangeEntry], zxid: int) -> None:
     """Give each entry without a zxid an upper bound: ``zxid``, or for an event the next known zxid of an event."""
     upper_bound = zxid
     for entry in reversed(entries):
-        is_event = entry.kind in _EVENT_KINDS and not entry.is_inferred
         if not entry.zxid:
-            entry.zxid = upper_bound if is_event else zxid
+            entry.zxid = upper_bound if entry.has_event else zxid
             entry.is_zxid_certain = False
-        elif is_event:
+        elif entry.has_event:
             upper_bound = min(upper_bound, entry.zxid)

@@ -223,10 +223,12 @@ class Change(Message, frozen=True):
     since_previous_ms: float | None = None
     """The time since the previous change, in ms."""
     inferred: bool = False
-    """Whether the change was detected by comparing the old and new state, rather than reported by an event.
+    """Whether the change was detected by comparing the old and new state, so that its time is unknown.
 
-    This happens after a gap, and for changes for which the server sends no event.
+    This happens after a gap, and for a znode that an ACL has concealed.
     """
+    has_event: bool = True
+    """False if a read revealed the change outside a gap, because the server sends no watch event for it."""
     gap_ms: float | None = None
     """The duration of a gap, which is a period in which Zooscope missed changes.
 

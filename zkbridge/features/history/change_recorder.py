@@ -66,7 +66,7 @@ HEARTBEAT_INTERVAL_SECONDS = 30.0
 
 RETRY_DELAY_SECONDS = 10.0
 
-# How long a list of changes waits for the latest ones to settle. That takes one batch, unless there is a backlog.
+# How long a query waits for the latest rows to settle. That takes one batch, unless there is a backlog.
 SETTLE_TIMEOUT_SECONDS = 0.5
 
 # The timeout for each of two waits at startup: first for the history to open, and then for the learner to replay missed
@@ -382,7 +382,7 @@ class ChangeRecorder:
         last_deletions = {change.path: index for index, change in enumerate(changes) if change.kind == "deleted"}
         for index, change in enumerate(changes):
             zxid = parse_hex(change.zxid)
-            is_found_creation = change.kind == "created" and change.inferred
+            is_found_creation = change.kind == "created" and _is_finding(change)
             if is_found_creation:
                 self._values.note_revealed(change.path)
             if change.kind in ("children", "gap") or self._coverage.includes(zxid, is_streaming):
@@ -391,7 +391,7 @@ class ChangeRecorder:
             znode = self._mirror.get_complete(change.path) if index > last_deletions.get(change.path, -1) else None
             if _is_finding(change):
                 row = build_change_row(change, 0, znode, self._hidden)
-                self.add_finding(row, zxid if is_found_creation and row.readable else 0)
+                self._add_finding(row, zxid if is_found_creation and row.readable else 0)
                 continue
             if change.is_zxid_exact:
                 self._exact_zxid = max(self._exact_zxid, zxid)
@@ -399,7 +399,13 @@ class ChangeRecorder:
                 self._estimated_zxid = max(self._estimated_zxid, zxid)
             self._buffer_row(build_change_row(change, self._buffer.take_number(), znode, self._hidden))
 
-    def add_finding(self, row: Row, czxid: int = 0) -> None:
+    def add_findings(self, rows: Iterable[Row]) -> None:
+        """Record what a comparison of the history with the current tree has found."""
+        self._applied_zxid = self._tree.zxid
+        for row in rows:
+            self._add_finding(row)
+
+    def _add_finding(self, row: Row, czxid: int = 0) -> None:
         """Number and record a change that no event reported. A row without a time gets the current one.
 
         An earlier change is placed at the end of the history, with an estimated zxid, because clients that follow the
@@ -410,9 +416,10 @@ class ChangeRecorder:
         """
         now_ms = int(self._clock())
         row = msgspec.structs.replace(row, time_ms=row.time_ms or now_ms)
-        end_zxid = max(self._tree.zxid, self._exact_zxid)
-        if row.zxid < end_zxid and self._stream is None:
+        end_zxid = max(self._applied_zxid, self._exact_zxid)
+        if row.zxid < end_zxid and not self._coverage.last_zxid:
             row = postpone(row, end_zxid, now_ms)
+        self._buffer.take_number()  # For the deletion of a predecessor. See `ChangeWriter.omit_known_creations`.
         number = self._take_late_number() if row.zxid == self._reconciled_zxid else self._buffer.take_number()
         row = msgspec.structs.replace(row, number=number)
         if self._buffer_row(row):
@@ -527,7 +534,9 @@ class ChangeRecorder:
                     await self._mirror.wait_until_applied()
         request = msgspec.structs.replace(request, complete_only=self._state is not RecordingState.COMPLETE)
         ends = [request.before] if request.before else []
-        if self._has_unsettled_rows:
+        # A slow query can also see the rows that are stored while it waits.
+        is_following_watches = request.after and self._applied_zxid and self.is_current and not self._is_streaming
+        if self._has_unsettled_rows or is_following_watches:
             ends.append((self._tree.zxid + 1, 0))
         if self._pending_metadata is not None and self._state is RecordingState.COMPLETE:
             ends.append((self._pending_metadata.zxid + 1, 0))
@@ -614,7 +623,7 @@ class ChangeRecorder:
             flushed_at_ms = self._clock()
             while not reconciler.done():
                 await asyncio.sleep(aligned_delay(FLUSH_INTERVAL_SECONDS))
-                has_unsent_data = self._buffer.has_unsent_data
+                has_unsent_data = self._buffer.has_unsent_data(self._settled_zxid)
                 has_flushed_recently = 0 <= self._clock() - flushed_at_ms < HEARTBEAT_INTERVAL_SECONDS * 1000
                 if has_unsent_data or not has_flushed_recently:
                     flushed_at_ms = self._clock()
@@ -723,7 +732,7 @@ class ChangeRecorder:
         zxid, coverage = self._tree.zxid, self._coverage
         gap_end_zxid = min(zxid, max(coverage.after_zxid, coverage.lost_zxid)) if self._is_streaming else zxid
         request = Reconcile(zxid, self._observed_until_ms, gap_end_zxid)
-        self._reconciled_zxid = request.zxid
+        self._reconciled_zxid = self._applied_zxid = request.zxid
         await send_snapshot(self._process, self._tree, self._hidden)
         # The snapshot can include a write whose watch event is still queued. Send the row for that event first, so that
         # the history process does not record the write twice.
@@ -746,4 +755,4 @@ class ChangeRecorder:
 
 def _is_finding(change: Change) -> bool:
     """See `zkbridge.features.history.row_order`."""
-    return change.inferred or change.kind == "acl"
+    return change.inferred or not change.has_event

@@ -147,7 +147,8 @@ class ChangeWriter:
     def omit_known_creations(self, rows: list[Row], czxids: Mapping[int, int]) -> list[Row]:
         """Drop the creations in ``czxids`` whose znodes the history has already, and keep only a change of their ACL.
 
-        If such a znode was written unseen, `zkbridge.features.history.backfill.RevealedValues` finds that.
+        If such a znode was written unseen, `zkbridge.features.history.backfill.RevealedValues` finds that. If the
+        history has a predecessor instead, its deletion is added, with the number before that of the creation.
         """
         if not czxids:
             return rows
@@ -158,10 +159,13 @@ class ChangeWriter:
         kept = []
         for row in rows:
             czxid, aversion, is_readable = existing.pop(join(row.parent, row.name), (-1, -1, False))
-            if row.number not in czxids or czxid < czxids[row.number]:
+            if row.number not in czxids or czxid < 0:
                 kept.append(row)
+                continue
+            change = Row(row.zxid, row.number, row.time_ms, "acl", row.parent, row.name, is_exact=False)
+            if czxid < czxids[row.number]:
+                kept += [msgspec.structs.replace(change, kind="deleted", number=row.number - 1), row]
             elif not is_readable or aversion != row.aversion:
-                change = Row(row.zxid, row.number, row.time_ms, "acl", row.parent, row.name, is_exact=False)
                 kept.append(msgspec.structs.replace(change, readable=True, aversion=row.aversion))
         return kept
 

@@ -16,7 +16,7 @@ from zkbridge.features.applications.feature import ApplicationsFeature
 from zkbridge.features.ensemble.feature import EnsembleFeature
 from zkbridge.features.events.log import EventLog
 from zkbridge.features.history.acl_recorder import AclRecorder
-from zkbridge.features.history.change_recorder import ChangeRecorder
+from zkbridge.features.history.change_recorder import SETTLE_TIMEOUT_SECONDS, ChangeRecorder
 from zkbridge.features.history.frame_recorder import FrameRecorder
 from zkbridge.features.history.markers import MarkerCollector
 from zkbridge.features.history.messages import ReadReach
@@ -169,7 +169,8 @@ class HistoryFeature:
     async def _recheck_acls(self, connection: Connection, paths: Collection[Path]) -> bool:
         if not await connection.mirror.recheck(paths):
             return self._znodes.last_known.is_in_use
-        await self.change_recorder.wait_for_findings()
+        with contextlib.suppress(TimeoutError):
+            await asyncio.wait_for(self.change_recorder.wait_for_findings(), SETTLE_TIMEOUT_SECONDS)
         return True
 
     async def _report_end_of_previous_run(self) -> None:

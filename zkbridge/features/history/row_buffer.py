@@ -45,9 +45,9 @@ class RowBuffer:
         # The random start keeps the IDs of watch rows unique to this run. See `zkbridge.features.history.change_ids`.
         self._row_number = secrets.randbelow(MIN_RECONCILED_NUMBER // 2)
 
-    @property
-    def has_unsent_data(self) -> bool:
-        return bool(self.rows or self.session_events or self.overwrite_from_zxid)
+    def has_unsent_data(self, settled_zxid: int) -> bool:
+        has_rows = any(row.is_exact or row.zxid <= settled_zxid for row in self.rows)
+        return bool(has_rows or self.session_events or self.overwrite_from_zxid)
 
     @property
     def has_findings(self) -> bool:
@@ -85,7 +85,10 @@ class RowBuffer:
         return SettledRows(rows, czxids, total_bytes - self.size_bytes)
 
     def drop_unsettled(self, settled_zxid: int) -> None:
-        self.rows, _ = self._split(settled_zxid)
+        """Drop the rows that `take_settled` would leave, but keep a loss of access, which may start early."""
+        self.rows, unsettled = self._split(settled_zxid)
+        restrictions = (row for row in unsettled if row.kind == "acl" and row.readable is False)
+        self.rows += [msgspec.structs.replace(row, zxid=settled_zxid) for row in restrictions]
 
     def _split(self, settled_zxid: int) -> tuple[list[Row], list[Row]]:
         if not self._findings and all(row.is_exact for row in self.rows):

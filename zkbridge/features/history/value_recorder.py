@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
-from itertools import islice
+from collections.abc import Callable, Iterable, Sequence
+from itertools import chain, islice
 from typing import Protocol
 
 from zkbridge.features.history import messages
@@ -55,7 +55,7 @@ class Recording(Protocol):
 
     def is_from_stream(self, zxid: int) -> bool: ...
 
-    def add_finding(self, row: Row, czxid: int = 0) -> None: ...
+    def add_findings(self, rows: Iterable[Row]) -> None: ...
 
     async def wait_until_settled(self) -> None: ...
 
@@ -153,8 +153,7 @@ class ValueRecorder:
         if not paths and self._unreadable_cursor == cursor:
             self._unreadable_cursor = (page.rows[-1].zxid, page.rows[-1].number) if page.rows else None
         updated, added = self._revealed.find(page.rows, was_missed)
-        for row in (*self._build_missed_deletions(absent), *added):
-            self._recording.add_finding(row)
+        self._recording.add_findings([*self._build_missed_deletions(absent), *added])
         if updated:
             await self._process.request(FillValues(updated))
         return len(self._revealed_paths) >= MAX_PAGE_PATHS or self._unreadable_cursor is not None
@@ -162,7 +161,7 @@ class ValueRecorder:
     async def _list_absent_descendants(self, roots: list[Path], was_missed: Callable[[int], bool]) -> set[Path]:
         """Return the children that only the history has, with their descendants. No event reported their deletion."""
         absent: set[Path] = set()
-        unvisited = list(roots)
+        unvisited = list(filter(self._is_listed, roots))
         while parents := unvisited[-MAX_PAGE_PATHS:]:
             del unvisited[-MAX_PAGE_PATHS:]
             after = (-1, 0)
@@ -177,18 +176,22 @@ class ValueRecorder:
         return absent
 
     def _build_missed_deletions(self, absent: set[Path]) -> list[Row]:
-        """Return rows for the znodes that are certainly gone, children first. Retry those that may still be loading."""
-        tree = self._tree
-        rows = []
-        for path in sorted(absent, key=len, reverse=True):
-            nearest = next(((above, znode) for above in ancestors(path) if (znode := tree.get(above))), None)
-            if path in tree or nearest is None or nearest[1].is_unreadable:
-                continue
-            if nearest[1].num_children > tree.count_children(nearest[0]):
-                self.note_revealed(nearest[0])
-            else:
-                rows.append(Row(tree.zxid, 0, 0, "deleted", parent_of(path), name_of(path), is_exact=False))
-        return rows
+        """Return rows for the znodes that are certainly gone, children first."""
+        gone = (path for path in absent if path not in self._tree and self._is_listed(parent_of(path)))
+        return [
+            Row(self._tree.zxid, 0, 0, "deleted", parent_of(path), name_of(path), is_exact=False)
+            for path in sorted(gone, key=len, reverse=True)
+        ]
+
+    def _is_listed(self, path: Path) -> bool:
+        """Return whether the tree has all children of a path. If they are still being read, try again later."""
+        for nearest in chain([path], ancestors(path)):
+            if (znode := self._tree.get(nearest)) is not None:
+                is_loading = not znode.is_unreadable and znode.num_children > self._tree.count_children(nearest)
+                if is_loading:
+                    self.note_revealed(path)
+                return not (is_loading or znode.is_unreadable)
+        return False
 
     async def _backfill_page(self) -> bool:
         """Fetch and store one page of missing values. Return whether any rows were processed."""

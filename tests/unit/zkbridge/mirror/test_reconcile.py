@@ -248,12 +248,12 @@ def log_batch(
     tree = Tree()
     tree.apply({"/": Znode()} | before)
     entries = Reconciler().build_entries(events, EventQueue(pending), tree.apply(read), tree, 20, now=3.0)
-    return [(entry.kind, entry.path, entry.zxid, entry.is_inferred) for entry in entries]
+    return [(entry.kind, entry.path, entry.zxid, not entry.has_event) for entry in entries]
 
 
 def test_revealed_znode_does_not_lower_the_bound_of_an_event() -> None:
     entries = log_batch({}, {"/revealed": Znode(2, 2)}, WatchEvent("created", "/q", 1.0), pending=(DELETED,))
-    assert entries == [("created", "/q", 20, False), ("created", "/revealed", 2, True)]
+    assert entries == [("created", "/revealed", 2, True), ("created", "/q", 20, False)]
 
 
 @pytest.mark.parametrize(
@@ -269,7 +269,7 @@ def test_changes_that_an_acl_conceals_around_an_event_are_inferred(
     kind: WatchEventKind, read: Znode | None, inferred: list[tuple[str, int]]
 ) -> None:
     entries = log_batch({"/q": Znode(2, 2)}, {"/q": read}, WatchEvent(kind, "/q", 1.0))
-    assert [(kind, zxid) for kind, _, zxid, is_inferred in entries if is_inferred] == inferred
+    assert [(kind, zxid) for kind, _, zxid, is_found in entries if is_found] == inferred
 
 
 def test_acl_of_a_later_znode_is_not_logged_for_its_predecessor() -> None:
@@ -284,3 +284,11 @@ def test_acl_of_a_later_znode_is_not_logged_for_its_predecessor() -> None:
 def test_masked_event_does_not_postpone_the_deletion_of_its_ancestor() -> None:
     entries = log_batch({"/q": Znode(2, is_unreadable=True)}, {"/q": None}, pending=(WatchEvent("children", "/q", 1),))
     assert entries == [("deleted", "/q", 20, True)]
+
+
+@pytest.mark.parametrize("kind", ["created", "deleted"])
+def test_change_without_an_event_is_in_order_with_the_events_of_its_children(kind: WatchEventKind) -> None:
+    znodes = {"/p": Znode(2, 2), "/p/c": Znode(3, 3)}
+    before, read = ({}, znodes) if kind == "created" else (znodes, dict.fromkeys(znodes))
+    paths = [path for _, path, _, _ in log_batch(before, dict(read), WatchEvent(kind, "/p/c", 1.0))]
+    assert paths == sorted(znodes, reverse=kind == "deleted")

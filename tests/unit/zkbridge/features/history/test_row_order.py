@@ -95,6 +95,14 @@ def test_deletion_without_an_event_precedes_that_of_its_parent() -> None:
     assert [row[1:3] for row in take(buffer, 9)] == [("/a/private", 6), ("/a", 6)]
 
 
+def test_gap_drops_unsettled_rows_but_no_restriction() -> None:
+    buffer = RowBuffer()
+    add(buffer, "deleted", "/a", 9)
+    buffer.add(Row(9, buffer.take_number(), 1, "acl", "/", "secret", is_exact=False, readable=False), 0)
+    buffer.drop_unsettled(4)
+    assert take(buffer, 20) == [("acl", "/secret", 4, False)]
+
+
 def test_finding_bounds_no_event() -> None:
     buffer = RowBuffer()
     add(buffer, "deleted", "/a", 9)
@@ -116,6 +124,7 @@ def test_revealed_znode_is_not_created_twice(tmp_path: Path) -> None:
         kept = history.store.writer.omit_known_creations(rows, {0: 1, 1: 2, 2: 7, 3: 8})
         assert [(row.kind, row.name) for row in kept] == [
             ("acl", "new-acl"),
+            ("deleted", "replaced"),
             ("created", "replaced"),
             ("created", "deleted"),
         ]
