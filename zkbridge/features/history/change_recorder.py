@@ -204,7 +204,7 @@ class ChangeRecorder:
         # The highest zxids of the recorded watch events: among the exact ones, and among the estimates.
         self._exact_zxid = 0
         self._estimated_zxid = 0
-        # The zxid of the tree after the last changes. Later events have higher zxids.
+        # The zxid of the tree after the last changes. Later events have higher zxids, or belong to a gap.
         self._applied_zxid = 0
 
     # Recording
@@ -451,7 +451,8 @@ class ChangeRecorder:
         """Stop recording watch events until a reconciliation, which also finds what the unsettled rows describe."""
         if self._state is RecordingState.HAS_GAP:
             return
-        self._buffer.drop_unsettled(max(self._applied_zxid, self._exact_zxid))
+        self._applied_zxid = max(self._applied_zxid, self._exact_zxid)
+        self._buffer.drop_unsettled(self._applied_zxid)
         if self._state is RecordingState.COMPLETE and self._buffer.rows:  # They must not count as later than the gap.
             self._send(max(self._complete_until_ms, self._buffer.rows[-1].time_ms), resume_state=None)
         self._state = RecordingState.HAS_GAP
@@ -545,7 +546,7 @@ class ChangeRecorder:
     @property
     def _settled_zxid(self) -> int:
         """The zxid up to which no more watch events will be handled."""
-        return self._tree.zxid if self._mirror.is_live else max(self._tree.zxid, self._exact_zxid)
+        return max(self._tree.zxid, self._applied_zxid if self._mirror.is_live else self._exact_zxid)
 
     @property
     def _has_unsettled_rows(self) -> bool:

@@ -76,29 +76,37 @@ class RowBuffer:
         self._findings[number] = czxid
 
     def take_settled(self, settled_zxid: int) -> SettledRows:
-        """Remove and return the rows, except for the estimates and findings after ``settled_zxid``."""
-        rows, self.rows = self._split(settled_zxid)
+        """Remove and return the rows, except for the estimates and findings after ``settled_zxid``.
+
+        The rows behind an event's estimate wait for it, because a crash would otherwise leave a hole in the history.
+        """
+        rows, self.rows = self._lower_estimates(), []
+        settled: list[Row] = []
+        is_blocked = False
+        for row in rows:
+            is_finding = row.number in self._findings
+            if row.zxid <= settled_zxid or (row.is_exact and not is_finding and not is_blocked):
+                settled.append(row)
+            else:
+                self.rows.append(row)
+                is_blocked |= not is_finding
         findings = self._findings
         self._findings = {row.number: findings.pop(row.number) for row in self.rows if row.number in findings}
         total_bytes, self.size_bytes = self.size_bytes, sum(map(_measure_bytes, self.rows))
         czxids = {number: czxid for number, czxid in findings.items() if czxid}
-        return SettledRows(rows, czxids, total_bytes - self.size_bytes)
+        return SettledRows(settled, czxids, total_bytes - self.size_bytes)
 
     def drop_unsettled(self, settled_zxid: int) -> None:
-        """Drop the rows that `take_settled` would leave, but keep a loss of access, which may start early."""
-        self.rows, unsettled = self._split(settled_zxid)
-        restrictions = (row for row in unsettled if row.kind == "acl" and row.readable is False)
-        self.rows += [msgspec.structs.replace(row, zxid=settled_zxid) for row in restrictions]
+        """Drop the estimates and findings after ``settled_zxid``, but keep a loss of access, which may start early."""
+        rows, self.rows = self._lower_estimates(), []
+        for row in rows:
+            if row.zxid <= settled_zxid or (row.is_exact and row.number not in self._findings):
+                self.rows.append(row)
+            elif row.kind == "acl" and row.readable is False:
+                self.rows.append(msgspec.structs.replace(row, zxid=settled_zxid))
 
-    def _split(self, settled_zxid: int) -> tuple[list[Row], list[Row]]:
-        if not self._findings and all(row.is_exact for row in self.rows):
-            return self.rows, []
-        settled: list[Row] = []
-        unsettled: list[Row] = []
-        for row in lower_estimates(self.rows, self._findings):
-            is_settled = row.zxid <= settled_zxid or (row.is_exact and row.number not in self._findings)
-            (settled if is_settled else unsettled).append(row)
-        return settled, unsettled
+    def _lower_estimates(self) -> list[Row]:
+        return self.rows if all(row.is_exact for row in self.rows) else lower_estimates(self.rows, self._findings)
 
     def overwrite_from(self, first_zxid: int) -> None:
         self.overwrite_from_zxid = min(self.overwrite_from_zxid or first_zxid, first_zxid)

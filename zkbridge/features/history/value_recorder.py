@@ -159,17 +159,21 @@ class ValueRecorder:
         return len(self._revealed_paths) >= MAX_PAGE_PATHS or self._unreadable_cursor is not None
 
     async def _list_absent_descendants(self, roots: list[Path], was_missed: Callable[[int], bool]) -> set[Path]:
-        """Return the children that only the history has, with their descendants. No event reported their deletion."""
+        """Return the descendants that only the history has. No event reported their deletion."""
         absent: set[Path] = set()
+        visited = set(roots)
         unvisited = list(filter(self._is_listed, roots))
         while parents := unvisited[-MAX_PAGE_PATHS:]:
             del unvisited[-MAX_PAGE_PATHS:]
             after = (-1, 0)
             while isinstance(page := await self._process.request(ReadChildWrites(parents, after)), ChangePage):
-                paths = (join(row.parent, row.name) for row in page.rows if was_missed(row.zxid))
-                found = {path for path in paths if path not in self._tree} - absent
-                absent |= found
-                unvisited += found
+                for row in page.rows:
+                    path = join(row.parent, row.name)
+                    if path not in self._tree and was_missed(row.zxid):
+                        absent.add(path)
+                    if path not in visited and self._is_listed(path):
+                        visited.add(path)
+                        unvisited.append(path)
                 if len(page.rows) < MAX_WRITES_PAGE_ROWS:
                     break
                 after = page.rows[-1].zxid, page.rows[-1].number

@@ -67,9 +67,9 @@ def test_estimate_is_not_final_because_of_an_exact_zxid() -> None:
     buffer = RowBuffer()
     add(buffer, "deleted", "/a", 9)
     add(buffer, "deleted", "/b/c", 8, is_exact=True)
-    assert take(buffer, 4) == [("deleted", "/b/c", 8, True)]
+    assert take(buffer, 4) == []
     add(buffer, "created", "/a", 7, is_exact=True)
-    assert take(buffer, 9) == [("deleted", "/a", 7, False), ("created", "/a", 7, True)]
+    assert take(buffer, 7) == [("deleted", "/a", 7, False), ("created", "/a", 7, True), ("deleted", "/b/c", 8, True)]
 
 
 def test_acl_change_stays_with_its_znode_and_is_lowered_by_nothing_else() -> None:
