@@ -46,6 +46,7 @@ from dashboard.jobs.subtree import (
     with_next,
 )
 from dashboard.jobs.tree_writer import TreeWriter
+from dashboard.jobs.write_warnings import list_growth_warnings
 from dashboard.live.bridge_connection import CallError
 from zkbridge.common.abbreviation import abbreviate
 from zkbridge.protocol import prefixes
@@ -391,6 +392,7 @@ class Transfer(SubtreeOperation):
         self._first_different_paths: list[str] = []
         self._first_new_paths: list[str] = []
         self._largest_op: tuple[int, Operation | None] = (0, None)
+        self._added_bytes = 0
         self._source_count = 0
         self._source_root: ZnodeItem | None = None
         # The first decision for each action. Error messages cite it as an example.
@@ -440,6 +442,7 @@ class Transfer(SubtreeOperation):
         if self._stale_since is not None and (self._report.counts["different"] or self._report.counts["overwrite"]):
             self._warnings.messages.append(RECOVERY_WARNING)
         self._warnings.messages += await self._acls.list_warnings(self._context.client)
+        self._warnings.messages += await list_growth_warnings(self._context.client, self._added_bytes)
         if inherited := self._acls.list_inherited():
             self._report.fields["inherited_acls"] = inherited
         if largest_op := self._largest_op[1]:
@@ -469,6 +472,8 @@ class Transfer(SubtreeOperation):
         self._report.add(decision.action, znode.path, decision.differs, listed=decision.action != "same", mtimes=mtimes)
         if decision.action in ("create", "overwrite", "same") or decision.exposures:
             self._review_acl(decision)
+        if decision.action in ("create", "overwrite"):
+            self._added_bytes += len(znode.data or b"") - len((decision.target and decision.target.data) or b"")
         self._first_decisions.setdefault(decision.action, decision)
         step = self._build_step(decision)
         for write in self._build_writes(step, decision):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
 
@@ -13,9 +13,14 @@ from dashboard.jobs.subtree import is_below, parent_of
 from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol.editing import AclEntry
 
+# A server keeps its last 500 transactions in its heap (ZKDatabase.commitLogCount).
+TARGET_TRANSACTION_BYTES = 64_000
+
 
 class TreeWriter:
     """Write znodes parents first, and set each final ACL after the znode's descendants have been written.
+
+    A job with a single batch is one transaction. Any other is split into those of `TARGET_TRANSACTION_BYTES`.
 
     An existing ACL is replaced earlier if the new one may remove a reader, or if ZooKeeper denies a write.
 
@@ -31,6 +36,7 @@ class TreeWriter:
         self._applier = applier
         self._batch: list[Write] = []
         self._batch_bytes = 0
+        self._is_split = False
         # ACL changes with a temporary entry, and the data that they protect. Both precede the batch.
         self._early_acls: list[Write] = []
         self._protected_data: list[Write] = []
@@ -90,28 +96,31 @@ class TreeWriter:
     async def _leave_subtrees(self, path: str) -> None:
         while self._waiting_acls and not is_below(path, self._waiting_acls[-1].step.path):
             write = self._waiting_acls[-1]
-            await self._reserve(write)
+            await self._reserve(write, has_more_data=bool(path))
             if write in self._waiting_acls[-1:]:  # Otherwise, it was needed for the batch that has just been sent.
                 self._due_acls.append(self._waiting_acls.pop())
 
-    async def _reserve(self, *writes: Write) -> None:
+    async def _reserve(self, *writes: Write, has_more_data: bool = True) -> None:
         size_bytes = sum(estimate_size(write.op) for write in writes)
         if is_full(len(self._early_acls) + len(self._batch) + len(self._due_acls), self._batch_bytes + size_bytes):
+            self._is_split |= has_more_data
             await self._flush()
         self._batch_bytes += size_bytes
 
     async def _flush(self) -> None:
         try:
             await self._applier.write(self._early_acls)
-            await self._applier.write(self._protected_data)
+            for writes in self._split(self._protected_data):
+                await self._applier.write(writes)
         except JobFailedError:
             await self._applier.finish_protected(self._protected_data)
             raise
-        if not self._list_acl_changes():
-            await self._applier.write(self._batch)
-        elif await self._applier.send(self._batch, atomic=True):
-            for write in self._batch:
-                await self._write_unblocking(write)
+        for writes in self._split(self._batch):
+            if not self._list_acl_changes():
+                await self._applier.write(writes)
+            elif await self._applier.send(writes, atomic=True):
+                for write in writes:
+                    await self._write_unblocking(write)
         await self._applier.remove_temporary_acls([due.op.path for due in self._due_acls if due.op.temporary_perms])
         await self._applier.write([due for due in self._due_acls if not due.op.temporary_perms])
         self._early_acls = []
@@ -119,6 +128,17 @@ class TreeWriter:
         self._batch = []
         self._due_acls = []
         self._batch_bytes = 0
+
+    def _split(self, writes: Sequence[Write]) -> Iterator[Sequence[Write]]:
+        """Yield the writes of each transaction. A value that exceeds the target size is written alone."""
+        start = total_bytes = 0
+        for index, write in enumerate(writes):
+            size_bytes = estimate_size(write.op)
+            if self._is_split and index > start and total_bytes + size_bytes > TARGET_TRANSACTION_BYTES:
+                yield writes[start:index]
+                start, total_bytes = index, 0
+            total_bytes += size_bytes
+        yield writes[start:]
 
     def _list_acl_changes(self) -> list[Write]:
         return [write for write in (*self._waiting_acls, *self._due_acls) if not write.op.temporary_perms]

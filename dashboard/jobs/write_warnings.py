@@ -1,4 +1,4 @@
-"""Warn when a job writes znodes of an application that does not expect other writers, such as ClickHouse."""
+"""Warn when a job adds much data, or writes znodes of an application that does not expect other writers."""
 
 from __future__ import annotations
 
@@ -6,9 +6,13 @@ import re
 from collections.abc import Sequence
 from typing import Any
 
+from dashboard.jobs.context import BridgeClient
 from zkbridge.protocol.groups import CLICKHOUSE_WRITE_WARNING, WriteWarning, find_write_warning
 
 MAX_WARNINGS = 10
+
+LARGE_GROWTH_BYTES = 50_000_000
+LARGE_GROWTH_FRACTION = 0.25
 
 UNCHECKED_WARNING = "In on-demand mode, Zooscope cannot check whether an application manages these znodes."
 
@@ -35,3 +39,17 @@ class WriteWarningCheck:
 
     def report(self) -> dict[str, Any]:
         return {"warnings": self.messages} if self.messages else {}
+
+
+async def list_growth_warnings(client: BridgeClient, added_bytes: int) -> list[str]:
+    """Return a warning if a job adds much data, both in absolute terms and for this tree."""
+    if added_bytes <= LARGE_GROWTH_BYTES:
+        return []
+    tree = await client.count("/")
+    if added_bytes <= LARGE_GROWTH_FRACTION * tree.bytes:
+        return []
+    return [
+        f"This adds {added_bytes / 1e6:,.0f} MB to a tree with {'at least ' if tree.is_lower_bound else ''}"
+        f"{tree.bytes / 1e6:,.0f} MB of data. Every server keeps all data in its heap, and large values twice for a "
+        "while. Check that each has enough free heap."
+    ]
