@@ -136,7 +136,6 @@ class Mirror:
         on_demand: bool = False,
         requires_watch: bool = True,
         budget: ReadBudget | None = None,
-        waits: Waits | None = None,
         on_changes: Callable[[list[Change]], None] = lambda changes: None,
         on_session: Callable[[SessionStatus], None] = lambda status: None,
         on_protected: Callable[[Revocation], None] = lambda revocation: None,
@@ -158,7 +157,7 @@ class Mirror:
         self._attempted_generation = 0  # The latest connection on which the watch was requested.
         self._watched_generation = 0  # The latest connection on which the tree may be read, because its watch is set.
         self._reader = PipelinedReader(session, budget or ReadBudget(), self._check_reply, preview_bytes, tree)
-        self._waits = waits or Waits()
+        self._waits = Waits()
         self._unlisted = UnlistedNames(tree, may_read, partial(_notify, on_protected))
         self._reconciler = Reconciler(hidden_parents)
 
@@ -611,10 +610,6 @@ class Mirror:
     def _start_walk(self) -> None:
         """Start rereading the whole tree. If there is no watch yet, do nothing: `_start_reading` will do it."""
         if self._session.connected and self._watched_generation == self._session.generation:
-            # On-demand mode has its own delays between attempts, and needs the connection.
-            if self.on_demand is None and (wait := self._waits.begin_load()):
-                self._session.leave_for(*wait)
-                return
             self._prepare_walk()
             self._report_status()
             self._continue_walk(self._reread_dirty_paths)
@@ -849,7 +844,6 @@ class Mirror:
             )
 
     def _on_walk_progress(self, size_bytes: int) -> None:
-        self._waits.add_loaded_bytes(size_bytes)
         self._enforce_memory_limit()
         now = self._clock()
         if now - self._last_progress_at >= PROGRESS_INTERVAL_MS:

@@ -12,7 +12,6 @@ import msgspec
 
 from zkbridge.common.clusters import DEFAULT_PREVIEW_BYTES, Cluster
 from zkbridge.mirror.mirror import Mirror
-from zkbridge.mirror.waits import Waits
 from zkbridge.model.connect_string import ConnectString
 from zkbridge.model.dynamic_config import parse_config
 from zkbridge.model.members import with_admin_port
@@ -133,7 +132,6 @@ class Connection:
             on_demand=config.on_demand,
             requires_watch=config.requires_watch,
             budget=self.read_budget,
-            waits=Waits(limits_reloads=not is_lab),
             on_changes=self._on_changes,
             on_session=self._on_session,
             on_protected=self._on_revocation,

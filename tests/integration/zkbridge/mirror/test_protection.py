@@ -57,21 +57,19 @@ async def test_pause_is_shown_and_costs_no_reload(ensemble: RunningEnsemble, cli
         assert (context.session.generation, context.session.timeout_ms, context.session.error) == (1, 15_000, None)
 
 
-async def test_wait_before_a_reload_works_like_an_outage(
+async def test_wait_after_a_backlog_works_like_an_outage(
     ensemble: RunningEnsemble, client: KazooClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(waits, "LARGE_RELOAD_BYTES", 1)
-    monkeypatch.setattr(waits, "MAX_LARGE_RELOADS", 1)
+    monkeypatch.setattr(waits, "MIN_BACKLOG_WAIT_SECONDS", 15)  # The session must expire meanwhile.
     async with running_bridge(ensemble.hosts, election_path="/senders", has_standby=True) as bridge:
         context, session = bridge.features.context, bridge.services.connection.session
         await bridge.call("alerts.create", name="app", rule=RULE)
         await until(lambda: context.tree.names("/senders"))
-        session.drop_connection("the test has dropped it")
-        await until(lambda: context.tree.session_generation == 2)
-        session.drop_connection("the test has dropped it")
+        with mock.patch.object(session, "estimate_backlog_bytes", return_value=waits.MAX_BACKLOG_BYTES):
+            bridge.services.connection.mirror.on_server_zxid(0)
         await until(lambda: session.is_leaving)
         reason = context.session.error
-        assert (reason.code, context.session.on_demand, session.timeout_ms) == ("frequent-reloads", None, 6_000)
+        assert (reason.code, context.session.on_demand, session.timeout_ms) == ("watch-backlog", None, 6_000)
 
         client.delete("/app/config-0")
         await until(lambda: any(reason.message in message for message in list_findings(bridge, DISCONNECTED.id)))
