@@ -146,6 +146,7 @@ class Bridge:
             chroot=config.connection.hosts.chroot,
             limits=config.limits,
             has_credentials=config.connection.credentials.are_configured,
+            max_children=config.connection.mirror_max_children,
             cpu_clock=time.thread_time,
         )
         create_connection = extension.create_connection if extension else Connection

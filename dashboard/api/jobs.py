@@ -204,6 +204,8 @@ class JobRequest(Request, frozen=True, kw_only=True):
     dry_run: bool = False
     # Apply the plan of this dry run, which must have the same parameters. Required unless `dry_run` is true.
     dry_run_id: str = ""
+    # In on-demand mode, list even more than 100,000 children. The consent of a dry run also covers applying it.
+    list_all: bool = False
 
 
 class DeleteRequest(JobRequest, frozen=True):
@@ -307,6 +309,8 @@ class DiffRequest(Request, frozen=True):
     right: ZnodePath
     # The cluster of `right`. Defaults to the current one.
     cluster: str = ""
+    # In on-demand mode, list even more than 100,000 children.
+    list_all: bool = False
 
 
 # Endpoints that start a job. Register them before "/{id}", because that route also matches their URLs.
@@ -340,7 +344,7 @@ async def delete_filtered(request: ApiRequest, body: FilteredDeleteRequest) -> J
         pattern, body.older_than_seconds, body.keep_newest or 0, body.depth, body.recursive, body.include_ephemerals
     )
     parameters = msgspec.structs.asdict(body)
-    del parameters["dry_run_id"], parameters["confirm"]
+    del parameters["dry_run_id"], parameters["confirm"], parameters["list_all"]
 
     def create_work(context: JobContext) -> FilteredDeletion:
         return FilteredDeletion(context, body.path, delete_filter)
@@ -369,6 +373,7 @@ async def copy(request: ApiRequest, body: CopyRequest) -> JobResponse:
     def create_work(context: JobContext) -> Transfer:
         # The job's own client is connected to the destination cluster.
         source_client = context.client if destination is None else BridgeClient(actions.get_hub(request))
+        source_client.list_all = context.client.list_all
         source_class = LiveSource if destination is None else ExportableSource
         return Transfer(
             context,
@@ -454,6 +459,7 @@ async def import_(
     delete_extra: bool = False,
     dry_run: bool = False,
     dry_run_id: str = "",
+    list_all: bool = False,
 ) -> JobResponse:
     """If `path` is omitted, znodes are imported at their original paths. See `zooscope docs export-format`.
 
@@ -491,7 +497,7 @@ async def import_(
                 topmost_parent=topmost_parent,
             )
 
-        body = JobRequest(path=path, dry_run=dry_run, dry_run_id=dry_run_id)
+        body = JobRequest(path=path, dry_run=dry_run, dry_run_id=dry_run_id, list_all=list_all)
         return await start_operation(request, "subtree.import", body, parameters, create_work)
 
 
@@ -515,6 +521,7 @@ async def upload_zip(
     delete_extra: bool = False,
     dry_run: bool = False,
     dry_run_id: str = "",
+    list_all: bool = False,
 ) -> JobResponse:
     """Writes each file to a znode under `path`, like `solr zk upconfig`.
 
@@ -547,7 +554,7 @@ async def upload_zip(
                 topmost_parent=topmost_parent,
             )
 
-        body = JobRequest(path=path, dry_run=dry_run, dry_run_id=dry_run_id)
+        body = JobRequest(path=path, dry_run=dry_run, dry_run_id=dry_run_id, list_all=list_all)
         return await start_operation(request, "subtree.import", body, parameters, create_work)
 
 
@@ -569,7 +576,7 @@ async def restore(request: ApiRequest, body: RestoreRequest) -> JobResponse:
         reviewed = (await _get_dry_run(request, body.dry_run_id)).parameters.get("before", "")
         before = body.before if body.before and body.at is None else reviewed
     parameters = {name: value for name, value in msgspec.structs.asdict(body).items() if value is not None}
-    del parameters["dry_run_id"]
+    del parameters["dry_run_id"], parameters["list_all"]
 
     def create_work(context: JobContext) -> Transfer:
         source = HistorySource(context.client, body.path, before, acl=body.acl)
@@ -622,14 +629,16 @@ async def diff(request: ApiRequest, body: DiffRequest) -> JobResponse:
         # Two clusters are compared only while both are available, because a report has room for only one outage.
         context.client.allows_stale = other is None
         left = ExportableSource(context.client, body.left)
-        right = ExportableSource(context.client if other is None else other.connect(), body.right)
+        right = ExportableSource(context.client if other is None else other.connect(body.list_all), body.right)
         return SubtreeDiff(context, left, right)
 
-    return await start_job(request, "subtree.diff", body.left, parameters, create_work, audited=False)
+    return await start_job(
+        request, "subtree.diff", body.left, parameters, create_work, audited=False, list_all=body.list_all
+    )
 
 
 @router.post("/diff-file", status=202, summary="Diff a subtree (left) against an export file (right)")
-async def diff_file(request: ApiRequest, path: ZnodePath) -> JobResponse:
+async def diff_file(request: ApiRequest, path: ZnodePath, list_all: bool = False) -> JobResponse:
     _validate_diff_path(path)
     async with diff_uploads.receive(request) as upload:
 
@@ -640,7 +649,7 @@ async def diff_file(request: ApiRequest, path: ZnodePath) -> JobResponse:
             return SubtreeDiff(context, left, right)
 
         parameters = {"left": path, **upload.audit_parameters}
-        return await start_job(request, "subtree.diff", path, parameters, create_work, audited=False)
+        return await start_job(request, "subtree.diff", path, parameters, create_work, audited=False, list_all=list_all)
 
 
 @router.post("/diff-history", status=202, summary="Diff a subtree between two points in time")
@@ -695,8 +704,8 @@ class RemoteSubtree:
     user: permissions.AnyUser
     hub: Hub
 
-    def connect(self) -> BridgeClient:
-        return BridgeClient(AuthorizedHub(self.hub, self.user))
+    def connect(self, list_all: bool = False) -> BridgeClient:
+        return BridgeClient(AuthorizedHub(self.hub, self.user), list_all=list_all)
 
 
 async def _get_remote_subtree(request: ApiRequest, name: str, path: str) -> RemoteSubtree:
@@ -879,8 +888,10 @@ async def start_operation(
     """
     parameters = parameters | {"dry_run": True}
     approved = None
+    list_all = body.list_all
     if not body.dry_run:
         dry_run = await _get_dry_run(request, body.dry_run_id)
+        list_all |= dry_run.parameters.pop("list_all", False)
         if (dry_run.kind, dry_run.parameters) != (kind, parameters):
             message = "The request differs from the dry run."
             raise RequestError(errors.make_error("bad-request", message, "Start another dry run."))
@@ -897,7 +908,14 @@ async def start_operation(
         return create_operation(context)
 
     return await start_job(
-        request, kind, path or body.path, parameters, create_work, audited=audited, destination=destination
+        request,
+        kind,
+        path or body.path,
+        parameters,
+        create_work,
+        audited=audited,
+        destination=destination,
+        list_all=list_all,
     )
 
 
@@ -946,6 +964,7 @@ async def start_job(
     *,
     audited: bool = True,
     destination: RemoteSubtree | None = None,
+    list_all: bool = False,
 ) -> JobResponse:
     """Start a job, or return the job that an earlier request with the same request ID started.
 
@@ -962,7 +981,7 @@ async def start_job(
                     request=request,
                     kind=kind,
                     path=path,
-                    parameters=parameters,
+                    parameters=parameters | ({"list_all": True} if list_all else {}),
                     create_work=create_work,
                     audited=audited,
                     destination=destination,
@@ -1010,6 +1029,7 @@ async def _start_job(
         await store.create(job)
     try:
         client = BridgeClient(actions.get_hub(request)) if destination is None else destination.connect()
+        client.list_all = "list_all" in parameters
         slot = runner.job_slots.enqueue(get_quota_owner(job.user))
     except CapacityError:
         raise await _abort_job(job, runner.QUEUE_FULL) from None

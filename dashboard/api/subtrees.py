@@ -3,7 +3,8 @@
 import asyncio
 import re
 import time
-from collections.abc import AsyncIterator
+from collections.abc import AsyncGenerator, AsyncIterator
+from contextlib import aclosing
 from datetime import UTC, datetime
 from typing import Any, NamedTuple
 
@@ -30,7 +31,7 @@ from dashboard.jobs.export_format import FORMAT_VERSION, ExportWriter, Header
 from dashboard.jobs.subtree import ZnodeItem, from_entry, has_hidden_digests, withhold_digests
 from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol import calls
-from zkbridge.protocol.base import AllowStale, ZnodePath
+from zkbridge.protocol.base import AllowStale, ErrorInfo, ZnodePath
 from zkbridge.protocol.editing import (
     HIDDEN_DIGEST_SUFFIX,
     MAX_DATA_BYTES,
@@ -92,6 +93,8 @@ async def export(
     at: At = None,
     allow_stale: AllowStale = True,
     before_loss: bool = False,
+    list_all: bool = False,
+    inline_errors: bool = False,
 ) -> StreamingHttpResponse:
     """Export a subtree as NDJSON.
 
@@ -103,6 +106,11 @@ async def export(
     know are marked as missing.
 
     If ``before_loss`` is true, the export contains the last known state from before the latest data loss.
+
+    In on-demand mode, a parent with more than 100,000 children needs ``list_all``.
+
+    A failure during the download breaks the connection. With ``inline_errors``, the response ends normally instead,
+    with a ``problem`` in place of the trailer.
     """
     await permissions.check(request.auth, "subtree.export", validate_path(path))
     before = before if at is None else await find_position(request, at)
@@ -114,10 +122,12 @@ async def export(
         error = (await actions.read_topic(request, "status", Status)).problem
         if error is None or error.code != "moved-backwards":
             before, stale_since = await find_position_before_loss(request)
-    subtree = await open_download(request, path, acl=acl, before=before, allow_stale=allow_stale)
+    subtree = await open_download(request, path, acl=acl, before=before, allow_stale=allow_stale, list_all=list_all)
+    if subtree.long_list is not None and not list_all:
+        raise RequestError(subtree.long_list)
     subtree = subtree._replace(stale_since=stale_since or subtree.stale_since)
     parameters = {"path": path, "acl": acl} | ({"before": before} if before else {})
-    return await _build_export_response(request, parameters, subtree)
+    return await _build_export_response(request, parameters, subtree, inline_errors=inline_errors)
 
 
 class SubtreeDownload(NamedTuple):
@@ -128,16 +138,17 @@ class SubtreeDownload(NamedTuple):
     is_partial: bool
     stale_since: float | None
     znode_count: int | None = None
+    long_list: ErrorInfo | None = None
 
 
 async def open_download(
-    request: ApiRequest, path: str, *, acl: bool, allow_stale: bool, before: str = ""
+    request: ApiRequest, path: str, *, acl: bool, allow_stale: bool, before: str = "", list_all: bool = False
 ) -> SubtreeDownload:
     """Prepare to download a subtree from the live ensemble, from the last known state, or from the history.
 
     The caller must have checked the user's permission.
     """
-    client = BridgeClient(actions.get_hub(request))
+    client = BridgeClient(actions.get_hub(request), list_all=list_all)
     if before:
         return await _open_history(client, path, before)
     try:
@@ -161,7 +172,9 @@ async def open_download(
     pages = (items async for items, _ in client.iterate_pages(path, acl=acl))
     is_partial = subtree_count.unreadable > 0 or subtree_count.unlisted > 0 or client.allows_stale
     is_partial |= subtree_count.is_lower_bound  # The znodes that were not counted may be unreadable.
-    return SubtreeDownload(pages, subtree_count.zxid, is_partial, subtree_count.stale_since, subtree_count.znodes)
+    return SubtreeDownload(
+        pages, subtree_count.zxid, is_partial, subtree_count.stale_since, subtree_count.znodes, subtree_count.long_list
+    )
 
 
 async def _count_for_download(client: BridgeClient, path: str, *, allow_stale: bool) -> SubtreeCount:
@@ -215,7 +228,7 @@ async def _open_history(
 
 
 async def _build_export_response(
-    request: ApiRequest, parameters: dict[str, Any], subtree: SubtreeDownload
+    request: ApiRequest, parameters: dict[str, Any], subtree: SubtreeDownload, *, inline_errors: bool
 ) -> StreamingHttpResponse:
     stale_since = subtree.stale_since
     path = parameters["path"]
@@ -241,8 +254,9 @@ async def _build_export_response(
     if stale_since is not None:
         header = replace(header, stale_since=format_utc(stale_since))
         extension = "-stale.ndjson"
+    chunks = _stream_export(BridgeClient(actions.get_hub(request)), subtree.pages, header, entry)
     return StreamingHttpResponse(
-        _stream_export(BridgeClient(actions.get_hub(request)), subtree.pages, header, entry),
+        _end_with_problem(chunks) if inline_errors else chunks,
         content_type=NDJSON,
         headers={
             "Content-Disposition": content_disposition_header(True, build_filename(cluster.name, path, now, extension)),
@@ -263,7 +277,7 @@ def build_filename(cluster: str, path: str, exported_at: datetime, extension: st
 
 async def _stream_export(
     client: BridgeClient, pages: AsyncIterator[list[ZnodeItem]], header: Header, entry: AuditEntry
-) -> AsyncIterator[bytes]:
+) -> AsyncGenerator[bytes]:
     """Stream the export file. An interrupted download lacks the trailer, so an import can detect the truncation."""
     writer = ExportWriter()
     # If a stale export excludes ACLs, mark them as unknown. Such an export is used for recovery, and importing it must
@@ -276,6 +290,15 @@ async def _stream_export(
             if items := [withhold_digests(item, withheld, HIDDEN_DIGEST_SUFFIX) for item in page]:
                 yield writer.encode_znodes(items if header.acl else [replace(item, acl=excluded_acl) for item in items])
         yield writer.encode_trailer()
+
+
+async def _end_with_problem(chunks: AsyncGenerator[bytes]) -> AsyncIterator[bytes]:
+    async with aclosing(chunks):
+        try:
+            async for chunk in chunks:
+                yield chunk
+        except CallError as error:
+            yield msgspec.json.encode({"problem": error.info}) + b"\n"
 
 
 def _format_summary(writer: ExportWriter, header: Header) -> str:

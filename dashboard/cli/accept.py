@@ -23,7 +23,7 @@ _ACL_CHOICES = {
 }
 
 
-@options.command("zooscope accept --export lost.ndjson")
+@options.command("zooscope accept --export lost.ndjson", lists=True)
 @click.argument("znode", type=options.Location(), metavar="[PATH]", default="/")
 @click.option(
     "--export",

@@ -33,7 +33,7 @@ from zkbridge.features.notifications.receivers import (
     parse_apprise_urls,
 )
 from zkbridge.launcher import connection_store
-from zkbridge.launcher.connection_store import SHARED_SUBTABLES, ConnectionStore
+from zkbridge.launcher.connection_store import SHARED_KEYS, SHARED_SUBTABLES, ConnectionStore
 from zkbridge.model import connect_string
 from zkbridge.runtime.connection import ConnectionConfig
 from zkbridge.storage.config import HistoryConfig
@@ -52,7 +52,7 @@ def names_cluster(environ: Mapping[str, str]) -> bool:
 def reject_variables_for_form(environ: Mapping[str, str], clusters: Sequence[Cluster], file: Path) -> None:
     """Raise `ConfigError` for the cluster variables that do not apply to the Connect form's ``clusters``."""
     referenced = {name for cluster in clusters for name in cluster.referenced_variables}
-    shared = tuple(f"{get_variable_name(subtable)}_" for subtable in SHARED_SUBTABLES)
+    shared = (*map(get_variable_name, SHARED_KEYS), *(f"{get_variable_name(name)}_" for name in SHARED_SUBTABLES))
     names = ("ZOOSCOPE_NAME", *SECRET_VARIABLES, *list_cluster_variables())
     ignored = [name for name in names if name not in referenced and not name.startswith(shared)]
     if ignored := [name for name in ignored if environ.get(name, "").strip()]:
@@ -73,11 +73,11 @@ def require_cluster(environ: Mapping[str, str]) -> Mapping[str, str]:
     return {**environ, "ZOOSCOPE_NAME": environ.get("ZOOSCOPE_NAME", "").strip() or first_server[:60]}
 
 
-def reject_cluster(environ: Mapping[str, str], supported: str, context: str, advice: str) -> None:
-    """Raise `ConfigError` for any cluster setting but the variable ``supported``. Ignoring one could expose znodes."""
+def reject_cluster(environ: Mapping[str, str], supported: Sequence[str], context: str, advice: str) -> None:
+    """Raise `ConfigError` for any cluster setting but the ``supported`` ones. Ignoring one could expose znodes."""
     if get_file(environ):
         raise ConfigError(f"ZOOSCOPE_CONFIG would have no effect {context}. {advice}")
-    reject_cluster_variables({**environ, supported: ""}, context, advice)
+    reject_cluster_variables({**environ, **dict.fromkeys(supported, "")}, context, advice)
 
 
 def select_cluster(clusters: Sequence[Cluster], name: str) -> Cluster:
@@ -91,7 +91,8 @@ def select_cluster(clusters: Sequence[Cluster], name: str) -> Cluster:
 
 def find_cluster(environ: Mapping[str, str], name: str) -> tuple[Cluster, str]:
     """Return one of the clusters that ``serve`` would monitor, and its file or ''. Raise `ConfigError`."""
-    store = ConnectionStore(connection_store.get_directory(get_home(environ)))
+    shared = {name: environ.get(name, "") for name in map(get_variable_name, SHARED_KEYS)}
+    store = ConnectionStore(connection_store.get_directory(get_home(environ)), shared)
     if not names_cluster(environ) and (configured := store.clusters):
         file = str(store.file)
         reject_variables_for_form(environ, configured, store.file)
@@ -112,6 +113,7 @@ def build_connection_config(cluster: Cluster) -> ConnectionConfig:
         learner=cluster.learner,
         preview_bytes=cluster.preview_bytes,
         mirror_memory_mb=cluster.mirror_memory_mb,
+        mirror_max_children=cluster.mirror_max_children,
         on_demand=cluster.on_demand,
         has_standby=bool(cluster.election_path),
     )

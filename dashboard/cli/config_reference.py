@@ -62,7 +62,8 @@ Describe each cluster in a `[clusters.NAME]` table of a TOML file, and pass the 
 
 For a single cluster, you can use the flags and variables instead. Because they would have no effect, it is an error to
 combine them with a configuration file or with `demo`, which accepts only
-`ZOOSCOPE_PREVIEW_BYTES`.
+`ZOOSCOPE_PREVIEW_BYTES` and `ZOOSCOPE_MIRROR_MAX_CHILDREN`. The latter also applies to the clusters of the Connect
+form.
 
 {cluster}
 

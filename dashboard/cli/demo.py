@@ -21,15 +21,17 @@ from zkbridge.lab.servers import ENSEMBLE_SIZES
 @flags.option("--nodes", "N", "Number of nodes.", type=click.IntRange(0, MAX_NODES), default=5)
 @site.trace_port
 @flags.preview_bytes
+@flags.mirror_max_children
 def demo(host: str, port: int, no_browser: bool, servers: int, nodes: int, trace_port: int) -> int:
     """Start a ZooKeeper ensemble, sample client processes (nodes) and the dashboard on this machine.
 
     If the port is taken, the next free one is used. All data is deleted on exit.
     """
     environ = flags.get_environment()
-    reject_cluster(environ, "ZOOSCOPE_PREVIEW_BYTES", "in the demo", "Unset it, or use 'zooscope serve'.")
+    supported = ("ZOOSCOPE_PREVIEW_BYTES", "ZOOSCOPE_MIRROR_MAX_CHILDREN")
+    reject_cluster(environ, supported, "in the demo", "Unset it, or use 'zooscope serve'.")
     configuration = startup.load_configuration(environ)
-    preview_bytes = configuration.clusters[0].preview_bytes
+    cluster = configuration.clusters[0]
     site.require_front_end()  # Before the download.
     runtime = download.find_or_download()
     return site.run_site(
@@ -44,9 +46,10 @@ def demo(host: str, port: int, no_browser: bool, servers: int, nodes: int, trace
             java=runtime,
             servers=servers,
             nodes=nodes,
-            preview=preview_bytes,
+            preview=cluster.preview_bytes,
             terminal=terminal,
             trace_port=trace_port,
+            max_children=cluster.mirror_max_children,
         ),
         opens_browser=not no_browser,
     )

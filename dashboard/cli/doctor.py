@@ -34,7 +34,7 @@ from zkbridge.protocol.problems import Health, ScanName
 from zkbridge.runtime.connection import ConnectionConfig
 
 # The settings that change the results for a cluster.
-_RESULT_SETTINGS = ("hidden", "redacted", "jute_maxbuffer")
+_RESULT_SETTINGS = ("hidden", "redacted", "jute_maxbuffer", "mirror_max_children")
 
 
 @flags.command(
@@ -46,6 +46,7 @@ _RESULT_SETTINGS = ("hidden", "redacted", "jute_maxbuffer")
 @flags.config
 @flags.cluster_name
 @flags.jute_maxbuffer
+@flags.mirror_max_children
 @flags.report_format
 @click.option(
     "--fail-on",
@@ -132,7 +133,7 @@ def _is_same_cluster(requested: Cluster, served: Cluster) -> bool:
         return False
     ours, theirs = (parse_connect_string(cluster.zookeeper) for cluster in (requested, served))
     return (set(ours.servers), ours.chroot) == (set(theirs.servers), theirs.chroot) and all(
-        not getattr(requested, name) or getattr(requested, name) == getattr(served, name) for name in _RESULT_SETTINGS
+        getattr(requested, name) in (getattr(Cluster(""), name), getattr(served, name)) for name in _RESULT_SETTINGS
     )
 
 

@@ -156,6 +156,12 @@ jute_maxbuffer = setting(
     "jute.maxbuffer of the servers and clients.",
     default=clusters.DEFAULT_JUTE_MAXBUFFER_BYTES,
 )
+mirror_max_children = setting(
+    "--mirror-max-children",
+    "N",
+    "Most children of one znode to ask a server for. Each 100,000 need about 30 MB of its heap.",
+    default=clusters.DEFAULT_MAX_CHILDREN,
+)
 cluster = combine(
     config,
     zookeeper,
@@ -170,6 +176,7 @@ cluster = combine(
         type=click.Choice(["plain", "tls"]),
     ),
     preview_bytes,
+    mirror_max_children,
     jute_maxbuffer,
     setting("--history-dir", "DIR", "Directory for the history and edited rules.", type=click.Path(readable=False)),
     setting(

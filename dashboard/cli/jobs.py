@@ -35,6 +35,7 @@ from dashboard.cli.reporting import EXIT_PROBLEMS, Progress, escape
 from dashboard.core.ages import format_age
 from zkbridge.model.text import format_bytes, format_count, sanitize_name
 from zkbridge.protocol import CLI_COMMAND
+from zkbridge.protocol.status import MANY_CHILDREN
 
 POLL_INTERVAL_SECONDS = 0.2
 MAX_PROGRESS_CHARS = 79
@@ -79,10 +80,31 @@ class JobError(click.ClickException):
 
 
 def run(api: Api, endpoint: str, parameters: Json, file: BinaryIO | None = None) -> Json:
-    """Run a job to completion, and return it. Raise an error if it does not complete.
+    """Run a job to completion, and return it. Raise an error if it does not complete."""
+    if options.get_flags().list_all and endpoint != "/diff-history":
+        parameters = parameters | {"list_all": True}
+    try:
+        return _run_once(api, endpoint, parameters, file)
+    except JobError as error:
+        problem = error.job.get("problem", {})
+        if parameters.get("dry_run_id") or not _ask_to_list_all(problem.get("code"), error.message):
+            raise
+    return run(api, endpoint, parameters, file)
 
-    The first Ctrl-C cancels the job and waits until it has stopped. The second one stops waiting.
-    """
+
+def _ask_to_list_all(code: str | None, message: str) -> bool:
+    """Return whether a failure was the refusal of a long list, and the user has now consented. --yes is no consent."""
+    flags = options.get_flags()
+    if code != MANY_CHILDREN or flags.list_all or flags.yes or not sys.stdin.isatty():
+        return False
+    note(message)
+    confirm("List them?")
+    flags.list_all = True
+    return True
+
+
+def _run_once(api: Api, endpoint: str, parameters: Json, file: BinaryIO | None) -> Json:
+    """The first Ctrl-C cancels the job and waits until it has stopped. The second one stops waiting."""
     interrupts: list[int] = []
 
     def interrupt(number: int, _: object) -> None:
@@ -238,7 +260,7 @@ def list_jobs() -> None:
     )
 
 
-@options.command("zooscope jobs apply 0b7e6c1a-52d4-4f0e-9a43-6f1d2c8e7b90", name="apply", writes=True)
+@options.command("zooscope jobs apply 0b7e6c1a-52d4-4f0e-9a43-6f1d2c8e7b90", name="apply", writes=True, lists=True)
 @click.argument("job_id", metavar="ID")
 @click.option("--file", type=click.File("rb"), metavar="FILE", help="For an import: the file of the dry run.")
 def apply_job(job_id: str, file: BinaryIO | None) -> None:
@@ -274,7 +296,7 @@ jobs = click.Group(
 )
 
 
-@options.command("zooscope diff prod:/configs test:/configs")
+@options.command("zooscope diff prod:/configs test:/configs", lists=True)
 @click.argument("left", type=Location())
 @click.argument("right", type=ANY_LOCATION, required=False)
 @options.since
@@ -328,7 +350,7 @@ def transfer_options(existing: str) -> Callable[[Callable[..., None]], Callable[
     return add
 
 
-@options.command("zooscope cp old:/solr new:/solr --delete", writes=True)
+@options.command("zooscope cp old:/solr new:/solr --delete", writes=True, lists=True)
 @click.argument("source", type=ANY_LOCATION)
 @click.argument("destination", type=ANY_LOCATION)
 @options.at
@@ -378,7 +400,7 @@ def cp(
             )
 
 
-@options.command("zooscope mv /configs/books /configs/books-old", writes=True)
+@options.command("zooscope mv /configs/books /configs/books-old", writes=True, lists=True)
 @options.znode
 @click.argument("destination", type=Location())
 @transfer_options("fail")
@@ -407,8 +429,17 @@ def download_export(source: Znode, target: Path, **query: object) -> Json:
         raise click.ClickException(f"{target} is not a regular file.")
     if target.exists() and not options.get_flags().yes:
         confirm(f"Overwrite {target}?")
+    while True:
+        try:
+            return _download_once(source, target, list_all=options.get_flags().list_all or None, **query)
+        except ApiError as error:
+            if not _ask_to_list_all(error.code, error.message):
+                raise
+
+
+def _download_once(source: Znode, target: Path, **query: object) -> Json:
     with (
-        Api(source.cluster).open("GET", "/export", path=source.path, **query) as response,
+        Api(source.cluster).open("GET", "/export", path=source.path, inline_errors=True, **query) as response,
         tempfile.TemporaryDirectory(prefix=".zooscope-", dir=target.parent) as directory,
         Progress() as progress,
     ):
@@ -421,6 +452,9 @@ def download_export(source: Znode, target: Path, **query: object) -> Json:
         with tempfile.NamedTemporaryFile(dir=directory, delete=False) as file:
             line = b""
             for line in response:
+                if line.startswith(b'{"problem"'):
+                    problem = json.loads(line)["problem"]
+                    raise ApiError(problem["code"], f"Nothing was saved. {problem['message']}", problem.get("hint", ""))
                 file.write(line)
                 progress.show_line(f"Exported {format_bytes(file.tell())}")
         if not line.startswith(b'{"end"') or not line.endswith(b"\n"):

@@ -19,7 +19,7 @@ def open_site(data_dir: Path, log_dir: Path, host: str, port: int, max_memory_mb
     """Run the site, and return the exit status. The paths must be absolute, because the bridge runs elsewhere."""
     environ = flags.get_environment()
     advice = "Unset it for this command."
-    reject_cluster(environ, "ZOOSCOPE_JUTE_MAXBUFFER", "on a data directory", advice)
+    reject_cluster(environ, ["ZOOSCOPE_JUTE_MAXBUFFER"], "on a data directory", advice)
     for name in SIGN_IN_VARIABLES:
         if environ.get(name, "").strip():
             raise ConfigError(f"{name} would let its users sign in to the data directory. {advice}")

@@ -55,6 +55,7 @@ class Flags:
     format: str = ""
     dry_run: bool = False
     yes: bool = False
+    list_all: bool = False
 
 
 def get_flags(context: click.Context | None = None) -> Flags:
@@ -68,7 +69,9 @@ def complete_cluster(context: click.Context, _: click.Parameter, incomplete: str
         return []
 
 
-def command(example: str, *, name: str = "", writes: bool = False) -> Callable[[Callable[..., Any]], click.Command]:
+def command(
+    example: str, *, name: str = "", writes: bool = False, lists: bool = False
+) -> Callable[[Callable[..., Any]], click.Command]:
     """Declare a command with the options in `Flags`. By default, its name is taken from the example."""
 
     def store(context: click.Context, option: click.Parameter, value: object) -> None:
@@ -84,6 +87,8 @@ def command(example: str, *, name: str = "", writes: bool = False) -> Callable[[
         if writes:
             flag("--dry-run", is_flag=True, help="Only show what would change.")(declared)
             flag("-y", "--yes", is_flag=True, help="Do not ask for confirmation.")(declared)
+        if lists:
+            flag("--list-all", is_flag=True, help="In on-demand mode, list even more than 100,000 children.")(declared)
         flag(
             "--cluster",
             envvar=CLUSTER_VARIABLE,

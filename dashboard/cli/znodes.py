@@ -40,9 +40,6 @@ from zkbridge.model.text import format_bytes, format_count
 from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.status import NOT_RESTORABLE_NOTE
 
-list_all_option = click.option(
-    "--list-all", flag_value=True, default=None, help="In on-demand mode, list even more than 100,000 children."
-)
 version_option = click.option("--version", type=int, metavar="N", help="Fail unless the znode has this version.")
 file_option = click.option(
     "--file", type=click.File("rb"), metavar="FILE", help="Read the data from a file, or from stdin with -."
@@ -67,26 +64,24 @@ STAT_LABELS = {
 _CONTROL_CHARACTERS = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]")
 
 
-@options.command("zooscope ls /configs --at 2h")
+@options.command("zooscope ls /configs --at 2h", lists=True)
 @click.argument("znode", type=options.Location(), metavar="[PATH]", default="/")
 @options.at
-@list_all_option
-def ls(znode: Znode, at: int | None, list_all: bool | None) -> None:
+def ls(znode: Znode, at: int | None) -> None:
     """List the children of a znode."""
-    _find(znode, {"depth": 1, "at": at, "list_all": list_all}, _write_table, includes_root=False)
+    _find(znode, {"depth": 1, "at": at}, _write_table, includes_root=False)
 
 
-@options.command("zooscope tree /solr --max-depth 2")
+@options.command("zooscope tree /solr --max-depth 2", lists=True)
 @click.argument("znode", type=options.Location(), metavar="[PATH]", default="/")
 @click.option("--max-depth", "depth", type=click.IntRange(0), metavar="N", help="Descend at most N levels.")
 @options.at
-@list_all_option
 def tree(znode: Znode, **filters: object) -> None:
     """Print the names in a subtree, indented by level."""
     _find(znode, filters, _write_tree, includes_root=True)
 
 
-@options.command("zooscope find /jobs --name 'task-*' --older-than 7d")
+@options.command("zooscope find /jobs --name 'task-*' --older-than 7d", lists=True)
 @click.argument("znode", type=options.Location(), metavar="[PATH]", default="/")
 @options.name
 @click.option("--data", metavar="TEXT", help="Select znodes whose data contains this text.")
@@ -95,7 +90,6 @@ def tree(znode: Znode, **filters: object) -> None:
 @click.option("--min-children", type=click.IntRange(0), metavar="N", help="Select znodes with at least N children.")
 @click.option("--max-depth", "depth", type=click.IntRange(0), metavar="N", help="Descend at most N levels.")
 @options.at
-@list_all_option
 def find(znode: Znode, **filters: object) -> None:
     """List the znodes of a subtree that match all filters."""
     _find(znode, filters, _write_table, includes_root=True)
@@ -110,7 +104,9 @@ def _find(znode: Znode, filters: Json, write_text: Callable[[list[Json]], None],
     stale_since = None
     with Progress() as progress:
         while True:
-            page = api.get("/find", path=znode.path, after=after, **filters)
+            page = api.get(
+                "/find", path=znode.path, after=after, list_all=options.get_flags().list_all or None, **filters
+            )
             found += [each for each in page["znodes"] if includes_root or each["path"] != znode.path]
             omitted_count += page["omitted_count"]
             stale_since = page["stale_since"] or stale_since
@@ -216,7 +212,9 @@ def get_acl(znode: Znode) -> None:
         write(format_acl(current["acl"]))
 
 
-@options.command("zooscope acl set /app world:anyone:r,ip:10.0.0.0/8:cdrwa --recursive", name="set", writes=True)
+@options.command(
+    "zooscope acl set /app world:anyone:r,ip:10.0.0.0/8:cdrwa --recursive", name="set", writes=True, lists=True
+)
 @options.znode
 @click.argument("entries", type=parse_acl, metavar="ACL")
 @click.option("--version", type=int, metavar="N", help="Fail unless the znode has this ACL version.")
@@ -447,7 +445,7 @@ def _check_version(current: Json, version: int | None, hint: str = "") -> Json:
     return stat
 
 
-@options.command("zooscope rm /jobs --name 'task-*' --older-than 7d", writes=True)
+@options.command("zooscope rm /jobs --name 'task-*' --older-than 7d", writes=True, lists=True)
 @options.znode
 @version_option
 @click.option("-r", "--recursive", is_flag=True, help="Also delete descendants.")

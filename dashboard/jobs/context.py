@@ -62,10 +62,12 @@ class BridgeClient:
         stale_since: The time at which the stale data was last known to be current, in Unix milliseconds. It is None
             until a stale page has been read.
         is_on_demand: Whether the latest page was read in on-demand mode.
+        list_all: Whether the user has consented to lists of more than 100,000 children.
         has_written: Whether a write has been applied, or may have been.
     """
 
-    def __init__(self, hub: AuthorizedHub) -> None:
+    def __init__(self, hub: AuthorizedHub, *, list_all: bool = False) -> None:
+        self.list_all = list_all
         self.allows_stale = False
         self.stale_since: float | None = None
         self.is_on_demand = False
@@ -158,7 +160,9 @@ class BridgeClient:
         Raises:
             CallError: If a znode that was yielded as readable becomes unreadable before its children have been read.
         """
-        request = ReadSubtreePage(path, "", leaves_first, data, acl, depth=depth, stat=stat, list_all=True)
+        request = ReadSubtreePage(
+            path, "", leaves_first, data, acl, depth=depth, stat=stat, list_all=self.list_all, is_job=True
+        )
         page = await self._read_page(request)
         readable_branch: list[str] = []
         while True:

@@ -15,7 +15,7 @@ from kazoo.exceptions import NoNodeError
 from tests.support.learner_harness import LearnerHarness
 from tests.support.polling import wait_until
 from tests.support.timeouts import TIMEOUT_SECONDS
-from zkbridge.common.clusters import DEFAULT_PREVIEW_BYTES
+from zkbridge.common.clusters import DEFAULT_MAX_CHILDREN, DEFAULT_PREVIEW_BYTES
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.mirror.mirror import Mirror
 from zkbridge.mirror.tree import Tree
@@ -46,6 +46,7 @@ class MirrorHarness:
         learner_harness: LearnerHarness | None = None,
         memory_limit_mb: int = 0,
         requires_watch: bool = True,
+        max_children: int = DEFAULT_MAX_CHILDREN,
         **session_options: Any,
     ) -> None:
         self.tree = Tree()
@@ -62,6 +63,7 @@ class MirrorHarness:
             clock,
             preview_bytes=preview_bytes,
             memory_limit_mb=memory_limit_mb,
+            max_children=max_children,
             requires_watch=requires_watch,
             hidden_parents=session_options.get("hidden", NO_FILTER).parents,
             stream=None if learner_harness is None else learner_harness.learner,

@@ -39,6 +39,7 @@ HISTORY_SIZE_MB_RANGE = range(100, 100_000)
 DEFAULT_RETENTION_DAYS = 30
 RETENTION_DAYS_RANGE = range(1, 36_501)
 
+DEFAULT_MAX_CHILDREN = 100_000
 DEFAULT_JUTE_MAXBUFFER_BYTES = 1_048_575
 JUTE_MAXBUFFER_RANGE = range(1_000_000_000)
 
@@ -180,11 +181,14 @@ class Cluster(msgspec.Struct, frozen=True, omit_defaults=True):
     mirror_memory_mb: Annotated[int, Meta(ge=0, le=10_000_000)] = 0
     """Memory limit of the bridge's copy of the tree, in millions of bytes. If the tree needs more, znodes are read
     on demand. With 0, it is a fifth of the memory that is available to the bridge when it starts."""
+    mirror_max_children: Annotated[int, Meta(ge=1_000, le=100_000_000)] = DEFAULT_MAX_CHILDREN
+    """The most children of one znode that the mirror asks a server for. Beyond that, znodes are read on demand. A
+    server needs an estimated 30 MB of free heap per 100,000 children."""
     admin_port: Annotated[int, Meta(ge=0, le=65_535)] = 0
     """Port of the AdminServer on every server. With 0, the AdminServer is not used."""
     jute_maxbuffer: Annotated[int, Meta(ge=0, le=JUTE_MAXBUFFER_RANGE[-1])] = 0
-    """The `jute.maxbuffer` of the servers and their Java clients in bytes, for the health checks. With 0, ZooKeeper's
-    default of 1,048,575 is assumed."""
+    """The `jute.maxbuffer` of the servers and their Java clients in bytes, for the health checks. Above 4 MB,
+    loads and jobs read fewer values at a time. With 0, ZooKeeper's default of 1,048,575 is assumed."""
     jute_maxbuffer_extrasize: Annotated[int, Meta(ge=0, le=JUTE_MAXBUFFER_RANGE[-1])] = 0
     """The servers' `zookeeper.jute.maxbuffer.extrasize` in bytes. With 0, it equals `jute_maxbuffer`, as it does in
     ZooKeeper by default."""

@@ -75,6 +75,7 @@ class Doctor:
             chroot=config.hosts.chroot,
             limits=limits,
             has_credentials=config.credentials.are_configured,
+            max_children=config.mirror_max_children,
         )
         self._on_progress = on_progress
         self._features = Features(self.context, NotificationConfig(rules=cluster.alerts), is_one_shot=True)

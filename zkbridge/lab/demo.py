@@ -6,7 +6,7 @@ import asyncio
 import sys
 
 from zkbridge.common import LAB_MARKER_FILE
-from zkbridge.common.clusters import Cluster
+from zkbridge.common.clusters import DEFAULT_MAX_CHILDREN, Cluster
 from zkbridge.lab import credentials, description, fenced_storage, network
 from zkbridge.lab.java import Java, supports_hosts_file
 from zkbridge.lab.node_programs import NodeFactory
@@ -52,6 +52,7 @@ class Demo(Site):
         preview: int,
         terminal: Terminal,
         trace_port: int = DEFAULT_TRACE_PORT,
+        max_children: int = DEFAULT_MAX_CHILDREN,
     ) -> None:
         is_relayed = network.is_supported() and supports_hosts_file(java.java)
         self._superuser = credentials.generate_superuser()
@@ -69,6 +70,7 @@ class Demo(Site):
             "demo",
             allow_changes=True,
             preview_bytes=preview,
+            mirror_max_children=max_children,
             digest_file=self._identity_path,
         )
         (run.web / LAB_MARKER_FILE).touch()

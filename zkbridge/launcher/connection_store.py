@@ -16,7 +16,16 @@ from typing import Any, NamedTuple
 from msgspec.structs import replace
 
 from zkbridge.common import config_file
-from zkbridge.common.clusters import Cluster, ConfigError, Receiver, is_valid_url, parse_clusters, read_variables
+from zkbridge.common.clusters import (
+    Cluster,
+    ConfigError,
+    Receiver,
+    from_variables,
+    get_variable_name,
+    is_valid_url,
+    parse_clusters,
+    read_variables,
+)
 from zkbridge.common.config_file import Table
 from zkbridge.common.connections import (
     AddConnection,
@@ -39,6 +48,8 @@ from zkbridge.zookeeper.secret_files import SettingError, read_secret_file
 # The subtables whose variables apply to the entries that lack them. Credentials must never be among them, because
 # the form could then send them to any address.
 SHARED_SUBTABLES = ("webhook", "notifications", "heartbeat")
+# The keys whose variables apply in the same way.
+SHARED_KEYS = ("mirror_max_children",)
 
 # The keys that a `Connection` and a cluster's table have in common.
 _KEYS = ("title", "zookeeper", "redacted", "allow_changes", "on_demand")
@@ -65,7 +76,7 @@ class ConnectionStore:
     """The file in ``directory``. Every method reads it again, and raises `ConfigError` if it is invalid.
 
     Args:
-        environ: Supplies the variables of `SHARED_SUBTABLES`.
+        environ: Supplies the variables of `SHARED_SUBTABLES` and `SHARED_KEYS`.
         validate: Raises `ConfigError` if the files and secrets of a cluster are unusable. It is called with the cluster
             and the file's path before a change is stored.
     """
@@ -90,6 +101,9 @@ class ConnectionStore:
         self.shared_secret_variables = [
             text for table in self._shared.values() for key, text in table.items() if key.endswith("_env")
         ]
+        given = {key: variables[key] for key in SHARED_KEYS if key in variables}
+        parsed = from_variables({get_variable_name(key): text for key, text in given.items()}, "shared", "")
+        self._shared_keys = {key: getattr(parsed, key) for key in given}
         self._validate = validate
 
     @property
@@ -192,6 +206,7 @@ class ConnectionStore:
         if isinstance(tables := document.get("clusters"), dict):
             # One dead man's switch for several clusters would stay silent until the last bridge has failed.
             shared = {key: table for key, table in self._shared.items() if key != "heartbeat" or len(tables) == 1}
+            shared |= self._shared_keys
             tables.update({name: shared | table for name, table in tables.items() if isinstance(table, dict)})
         return parse_clusters(document, str(self.file), str(self._directory))
 

@@ -20,7 +20,7 @@ order. Events that arrive before a reply belong to transactions up to the reply'
 belong to later transactions. Switching back to watch mode always requires a walk.
 
 **On-demand mode.** While `zkbridge.mirror.policy` rules out mirroring, the mirror reads only the ensemble's
-configuration. It keeps the last complete tree, if there is one, as it does during an outage.
+configuration, and the Stat of a parent with too many children. It keeps the last complete tree, as during an outage.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ from functools import partial
 from itertools import islice
 from typing import Any
 
-from zkbridge.common.clusters import DEFAULT_PREVIEW_BYTES
+from zkbridge.common.clusters import DEFAULT_MAX_CHILDREN, DEFAULT_PREVIEW_BYTES
 from zkbridge.mirror.batch import Batch, affected_paths
 from zkbridge.mirror.change_log import MAX_LOG_ENTRIES, ChangeEntry, ChangeLog
 from zkbridge.mirror.data_loss import detect_data_loss
@@ -71,7 +71,7 @@ from zkbridge.zookeeper.errors import (
     UNIMPLEMENTED,
     format_error_code,
 )
-from zkbridge.zookeeper.requests import CONFIG_PATH, AddWatch, GetConfigRequest, RemoveWatches, Sync
+from zkbridge.zookeeper.requests import CONFIG_PATH, AddWatch, ExistsRequest, GetConfigRequest, RemoveWatches, Sync
 from zkbridge.zookeeper.session import Session, build_session_status
 from zkbridge.zookeeper.timers import aligned_delay
 
@@ -107,6 +107,7 @@ class Mirror:
     Args:
         preview_bytes: How much of each znode's data to keep.
         memory_limit_mb: How much memory the tree may use, or 0 for a share of the available memory.
+        max_children: The longest list of children to request.
         hidden_parents: The znodes that may have hidden children (`zkbridge.model.hidden`).
         stream: The transaction stream that feeds `on_transactions`, or None to use only watches.
         may_read: Returns whether an ACL definitely grants Zooscope read access.
@@ -130,6 +131,7 @@ class Mirror:
         *,
         preview_bytes: int = DEFAULT_PREVIEW_BYTES,
         memory_limit_mb: int = 0,
+        max_children: int = DEFAULT_MAX_CHILDREN,
         hidden_parents: Container[str] = (),
         stream: TransactionStream | None = None,
         may_read: Callable[[tuple[AclEntry, ...]], bool] = lambda acl: True,
@@ -143,9 +145,13 @@ class Mirror:
         self.on_changes = on_changes
         self.on_session = on_session
         self.config: str | None = None  # The text of /zookeeper/config, once it has been read.
-        self.self_check = SelfCheck(tree)
+        self.self_check = SelfCheck(tree, max_children)
         self.policy = MirrorPolicy(
-            clock, choose_limit_bytes(memory_limit_mb), self._stop_mirroring, on_demand=on_demand
+            clock,
+            choose_limit_bytes(memory_limit_mb),
+            self._stop_mirroring,
+            on_demand=on_demand,
+            max_children=max_children,
         )
         self._session = session
         self._tree = tree
@@ -156,7 +162,9 @@ class Mirror:
         self._requires_watch = requires_watch
         self._attempted_generation = 0  # The latest connection on which the watch was requested.
         self._watched_generation = 0  # The latest connection on which the tree may be read, because its watch is set.
-        self._reader = PipelinedReader(session, budget or ReadBudget(), self._check_reply, preview_bytes, tree)
+        budget = budget or ReadBudget()
+        budget.lost_list_observers.append(self.policy.on_list_refused)  # A reload would request it again.
+        self._reader = PipelinedReader(session, budget, self._check_reply, preview_bytes, tree, self.policy)
         self._waits = Waits()
         self._unlisted = UnlistedNames(tree, may_read, partial(_notify, on_protected))
         self._reconciler = Reconciler(hidden_parents)
@@ -333,6 +341,7 @@ class Mirror:
             self.run_self_check_step()
             if self.on_demand is not None and self._session.connected:
                 self._read_config()  # No watch reports a reconfiguration.
+                self._poll_unlisted_parent()
                 self._request_watch()
 
     def run_self_check_step(self) -> None:
@@ -350,8 +359,12 @@ class Mirror:
         if self.on_demand is not None:
             session.set_error(self._data_loss)
             self._read_config()
-        elif not self._uses_stream:
-            self._prepare_walk()
+        else:
+            if not self._uses_stream:
+                self._prepare_walk()
+            # Why there was no connection is no longer true, but only the new tree can show that no data was lost.
+            if session.error is None or session.error.code not in DATA_LOSS_CODES:
+                session.set_error(self._data_loss)
         self._report_status()
         self._request_watch()
 
@@ -453,6 +466,16 @@ class Mirror:
     def _enforce_memory_limit(self) -> None:
         znode_count = len(self._tree) if self._walk is None else self._walk.read_count
         self.policy.on_tree_size((self._walk or self._tree).estimated_bytes, znode_count)
+
+    def _poll_unlisted_parent(self) -> None:
+        if (path := self.policy.parent_to_poll) is None:
+            return
+
+        def on_reply(stat: Any, error: int) -> None:
+            if error in (0, NO_NODE, NO_AUTH):  # A walk lists neither a missing nor an unreadable znode.
+                self.policy.on_child_count(path, 0 if error else unpack(stat).num_children)
+
+        self._session.send(ExistsRequest(self._session.hosts.to_absolute(path)), on_reply)
 
     def _stop_mirroring(self) -> None:
         """Stop mirroring, in a way that allows another attempt on the same connection."""
@@ -766,7 +789,7 @@ class Mirror:
         self._watches.mark_applied()
         if batch.is_self_check:
             self.self_check.record_results(batch, differences)
-        self.self_check.flag_suspect_parents(states, concurrent, differences if batch.is_self_check else ())
+        long_list = self.self_check.flag_suspect_parents(states, concurrent, differences if batch.is_self_check else ())
         self._update_min_zxid()
         self._update_chroot_error()
         entries = self._reconciler.build_entries(batch.events, concurrent, differences, tree, zxid, now)
@@ -786,6 +809,8 @@ class Mirror:
         }
         self._report_changes(changes)
         self._complete_values = {}
+        if long_list is not None:  # As after a relaxed ACL. The tree must not pass for complete.
+            self.policy.on_list_refused(long_list)
 
     # The log, the session and the status
 
@@ -843,7 +868,7 @@ class Mirror:
                 )
             )
 
-    def _on_walk_progress(self, size_bytes: int) -> None:
+    def _on_walk_progress(self) -> None:
         self._enforce_memory_limit()
         now = self._clock()
         if now - self._last_progress_at >= PROGRESS_INTERVAL_MS:
@@ -863,6 +888,7 @@ class Mirror:
             is_live=self.is_live,
             behind_since=current_as_of if is_behind else None,
             on_demand=self.on_demand,
+            long_list=self.policy.long_list,
             has_published=self._state is not TreeState.EMPTY,
             zxid=self._tree.zxid,
             znodes_read=walk.read_count if walk is not None and self.on_demand is None else 0,

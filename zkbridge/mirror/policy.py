@@ -1,6 +1,6 @@
 """Decide whether the tree is mirrored or read on demand. This module performs no I/O.
 
-A refused tree returns through the states REFUSED, DUE, RETRYING and MIRRORED. A job sets RETRYING back to DUE.
+A refused tree returns from REFUSED or UNLISTED through DUE and RETRYING to MIRRORED. A job sets RETRYING back to DUE.
 On-demand mode lasts until a walk has succeeded, so a failed attempt disturbs nobody.
 """
 
@@ -12,15 +12,21 @@ from dataclasses import dataclass
 from enum import Enum, auto
 
 from zkbridge.common.backoff import Backoff
+from zkbridge.common.clusters import DEFAULT_MAX_CHILDREN
 from zkbridge.mirror.memory import BYTES_PER_MB, MIN_ZNODE_BYTES
-from zkbridge.protocol.base import ErrorInfo, Ms
-from zkbridge.protocol.status import TREE_TOO_LARGE
+from zkbridge.model import long_lists
+from zkbridge.model.long_lists import LongList
+from zkbridge.protocol.base import ErrorInfo, Ms, Path
+from zkbridge.protocol.status import MANY_CHILDREN, TREE_TOO_LARGE
 
 # Each attempt makes a server send up to the whole tree, so the delay doubles with each consecutive refusal.
 MIN_RETRY_DELAY_SECONDS = 60.0
 MAX_RETRY_DELAY_SECONDS = 86_400.0
 # Earlier refusals are forgotten once the tree has been mirrored for this long.
 STABLE_MS: Ms = 600_000.0
+
+# The Stat of a parent with too many children is read this often. No attempt follows another any sooner.
+PARENT_POLL_MS: Ms = 10_000.0
 
 # A job counts as running for this long after its latest request.
 JOB_IDLE_MS: Ms = 10_000.0
@@ -41,6 +47,7 @@ class State(Enum):
     LOADING = auto()  # The first walk has not finished.
     MIRRORED = auto()
     REFUSED = auto()  # The tree does not fit. It must shrink, and a delay must pass.
+    UNLISTED = auto()  # A parent has too many children. Its Stat must show fewer.
     UNSUPPORTED = auto()  # The server has no persistent watches. The next one may.
     DUE = auto()  # Another attempt starts as soon as jobs allow it.
     RETRYING = auto()
@@ -69,17 +76,28 @@ class MirrorPolicy:
     Args:
         limit_bytes: How much memory the tree may use.
         stop_mirroring: Called when the mirror must remove its watch and stop reading. ``reason`` is already set.
+        max_children: The longest list of children that the mirror may request.
 
     Attributes:
         reason: Why znodes are read on demand, or None if they are not.
+        long_list: The parent that ``reason`` is about, if any.
     """
 
     def __init__(
-        self, clock: Callable[[], Ms], limit_bytes: int, stop_mirroring: Callable[[], None], *, on_demand: bool = False
+        self,
+        clock: Callable[[], Ms],
+        limit_bytes: int,
+        stop_mirroring: Callable[[], None],
+        *,
+        on_demand: bool = False,
+        max_children: int = DEFAULT_MAX_CHILDREN,
     ) -> None:
         self.limit_bytes = limit_bytes
         self.state = State.CONFIGURED if on_demand else State.LOADING
         self.reason = _CONFIGURED if on_demand else None
+        self.max_children = max_children
+        self.long_list: LongList | None = None
+        self._lost_server = ""  # The server that was lost while it was sending `long_list`.
         self._clock = clock
         self._stop_mirroring = stop_mirroring
         # When the state was entered. DUE and RETRYING count as one, so that jobs cannot extend their own deadline.
@@ -114,6 +132,27 @@ class MirrorPolicy:
 
     def on_reply_too_large(self) -> None:
         self._refuse("Part of the tree is too large for one reply.", 0)
+
+    def on_list_refused(self, long_list: LongList, lost_server: str = "") -> None:
+        """Stop mirroring, because a list is too long, or because a server was lost while it was sending a long one."""
+        if self.state in _READING_STATES:
+            self._lost_server = lost_server
+            self._wait_for_parent(long_list)
+            self._stop_mirroring()
+
+    @property
+    def parent_to_poll(self) -> Path | None:
+        """The parent whose number of children should be passed to `on_child_count` now."""
+        is_due = self.state is State.UNLISTED and not self._is_recent(self._since, PARENT_POLL_MS)
+        return self.long_list.path if is_due and self.long_list else None
+
+    def on_child_count(self, path: Path, count: int) -> None:
+        if path != self.parent_to_poll:
+            return
+        if count > self._child_limit:
+            self._wait_for_parent(LongList(path, count))
+        else:
+            self._enter(State.DUE, self.reason, self.long_list)
 
     def on_server_znode_count(self, count: int, *, is_all_mirrored: bool) -> None:
         """Refuse a tree that cannot fit without reading it, and retry one that has shrunk.
@@ -155,10 +194,24 @@ class MirrorPolicy:
     def _is_recent(self, at: Ms, period_ms: Ms) -> bool:
         return 0 <= self._clock() - at < period_ms  # Setting the clock back must not prolong a wait.
 
-    def _enter(self, state: State, reason: ErrorInfo | None) -> None:
+    def _enter(self, state: State, reason: ErrorInfo | None, long_list: LongList | None = None) -> None:
         self.state = state
         self.reason = reason
+        self.long_list = long_list
         self._since = self._clock()
+
+    @property
+    def _child_limit(self) -> int:
+        return min(self.max_children, long_lists.MAX_CHILDREN) if self._lost_server else self.max_children
+
+    def _wait_for_parent(self, long_list: LongList) -> None:
+        message = f"{long_list.describe()} Znodes are read on demand."
+        hint = f"{long_lists.RAISE_HEAP_HINT} Then delete children until at most {self._child_limit:,} remain, or "
+        if self._lost_server:
+            hint = f"{long_lists.explain_loss(self._lost_server)} {hint}restart Zooscope to try again."
+        else:
+            hint += "raise the setting 'mirror_max_children' and restart Zooscope."
+        self._enter(State.UNLISTED, ErrorInfo(MANY_CHILDREN, message, hint), long_list)
 
     def _refuse(self, message: str, znode_count: int) -> None:
         if self.state not in _READING_STATES:

@@ -11,8 +11,10 @@ from functools import partial
 import msgspec
 
 from zkbridge.mirror.batch import Batch
+from zkbridge.mirror.policy import MirrorPolicy
 from zkbridge.mirror.tree import Tree
 from zkbridge.mirror.walk import Walk
+from zkbridge.model.long_lists import LongListError
 from zkbridge.model.znode import PackedZnode, Znode, pack, unpack
 from zkbridge.zookeeper.bulk_read import LARGE_VALUE_BYTES, BulkRead, BulkReader, ReadBudget, Share, Subject
 from zkbridge.zookeeper.errors import NO_AUTH, NO_NODE
@@ -25,16 +27,24 @@ class PipelinedReader:
     Args:
         check_reply: Takes the error code of a read, and returns whether the connection is still usable.
         preview_bytes: How much of each znode's data to keep.
+        policy: Limits the lists of children, and learns of one that a walk cannot read.
     """
 
     def __init__(
-        self, session: Session, budget: ReadBudget, check_reply: Callable[[int], bool], preview_bytes: int, tree: Tree
+        self,
+        session: Session,
+        budget: ReadBudget,
+        check_reply: Callable[[int], bool],
+        preview_bytes: int,
+        tree: Tree,
+        policy: MirrorPolicy,
     ) -> None:
         self._session = session
         self._budget = budget
         self._check_reply = check_reply
         self._preview_bytes = preview_bytes
         self._tree = tree
+        self._policy = policy
         self._running: set[BulkRead] = set()
 
     def cancel(self) -> None:
@@ -62,22 +72,26 @@ class PipelinedReader:
                 znodes[path] = None if result == NO_NODE else unpack(result)
         return znodes
 
-    def run_walk(self, walk: Walk, on_progress: Callable[[int], None], on_done: Callable[[], None]) -> None:
+    def run_walk(self, walk: Walk, on_progress: Callable[[], None], on_done: Callable[[], None]) -> None:
         """Read the rest of the tree. ``on_done`` may be called before this returns.
 
         Args:
-            on_progress: Receives the number of bytes that have arrived since its last call. It may call `cancel`.
+            on_progress: Called after each reply. It may call `cancel`.
         """
-        read = walk.plan(self._preview_bytes)
+        try:
+            read = walk.plan(self._preview_bytes, self._policy.max_children)
+        except LongListError as error:
+            self._policy.on_list_refused(error.long_list)
+            return
         if read is None:
             on_done()
             return
 
-        def on_reply(read: BulkRead, positions: Sequence[int], size_bytes: int) -> None:
+        def on_reply(read: BulkRead, positions: Sequence[int]) -> None:
             walk.count_reply([read.results[position] for position in positions])
             if read.is_done:  # The memory limit must see the new child counts before they are listed.
                 denied.extend(walk.add_results(read))
-            on_progress(size_bytes)
+            on_progress()
 
         denied: list[str] = []
         resume = partial(self.run_walk, walk, on_progress, on_done)
@@ -94,7 +108,7 @@ class PipelinedReader:
         changed: list[str] = []
         denied: list[str] = []
 
-        def on_reply(read: BulkRead, positions: Sequence[int], size_bytes: int) -> None:
+        def on_reply(read: BulkRead, positions: Sequence[int]) -> None:
             for position in positions:
                 path, result = read.paths[position], read.results[position]
                 if result == NO_AUTH:  # Reading data and listing children require the same permission.
@@ -118,7 +132,7 @@ class PipelinedReader:
         reads = [
             BulkRead(Subject.STAT, list(large)),
             self._plan_values([path for path in batch.paths if path not in large]),
-            BulkRead(Subject.CHILDREN, batch.paths_to_list, child_counts),
+            BulkRead(Subject.CHILDREN, batch.paths_to_list, child_counts, max_children=self._policy.max_children),
         ]
         self._run(reads, share, read_changed, on_reply)
 
@@ -134,7 +148,7 @@ class PipelinedReader:
         return BulkRead(Subject.VALUE, paths, [self._tree.get_data_length(path) or 0 for path in paths])
 
     def _read_denied(self, target: Walk | Batch, paths: list[str], share: Share, on_done: Callable[[], None]) -> None:
-        def on_reply(read: BulkRead, positions: Sequence[int], size_bytes: int) -> None:
+        def on_reply(read: BulkRead, positions: Sequence[int]) -> None:
             for position in positions:
                 path, result = read.paths[position], read.results[position]
                 stat = self._last_known_stat(path) if result == NO_AUTH else result
@@ -151,7 +165,7 @@ class PipelinedReader:
         reads: Sequence[BulkRead],
         share: Share,
         on_done: Callable[[], None],
-        on_reply: Callable[[BulkRead, Sequence[int], int], None],
+        on_reply: Callable[[BulkRead, Sequence[int]], None],
     ) -> None:
         """Run reads side by side, and call ``on_done`` if all of them succeed."""
 

@@ -10,8 +10,10 @@ import logging
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from itertools import islice
 
+from zkbridge.common.clusters import DEFAULT_MAX_CHILDREN
 from zkbridge.mirror.batch import Batch
 from zkbridge.mirror.tree import Difference, Tree
+from zkbridge.model.long_lists import LongList
 from zkbridge.model.visibility import with_ancestors
 from zkbridge.model.znode import Znode, join, parent_of
 from zkbridge.zookeeper.bulk_read import LARGE_VALUE_BYTES, is_listing_cheaper
@@ -27,16 +29,20 @@ class SelfCheck:
     The check cycles through the tree in small steps. A *suspect parent* is a znode whose children in the tree may be
     wrong. Suspect parents are checked first.
 
+    Args:
+        max_children: A parent with more children is never listed, but only compared by its Stat.
+
     Attributes:
         checked: The number of znodes compared.
         mismatches: The number of compared znodes that were out of date. A mismatch indicates a bug, unless the znode
             became unreadable and was then deleted.
     """
 
-    def __init__(self, tree: Tree) -> None:
+    def __init__(self, tree: Tree, max_children: int = DEFAULT_MAX_CHILDREN) -> None:
         self.checked = 0
         self.mismatches = 0
         self._tree = tree
+        self._max_children = max_children
         self._scan: Iterator[str] = iter(())
         self._suspect_parents: set[str] = set()
         self._new_children: set[str] = set()
@@ -78,6 +84,7 @@ class SelfCheck:
             return None
         paths_to_list = list(islice(self._suspect_parents, None if self._callbacks else ZNODES_PER_STEP))
         self._suspect_parents.difference_update(paths_to_list)
+        paths_to_list = list(filter(self._may_list, paths_to_list))  # It may have grown since it became suspect.
         paths = self.take_new_children()
         for path in self._requested:
             if self._is_listing_cheaper(path):
@@ -104,12 +111,15 @@ class SelfCheck:
 
     def _is_large(self, path: str) -> bool:
         znode = self._tree.get(path)
-        is_large = znode is not None and not znode.is_unreadable and znode.data_length > LARGE_VALUE_BYTES
-        return is_large and self._is_listing_cheaper(path)
+        return znode is not None and znode.data_length > LARGE_VALUE_BYTES and self._is_listing_cheaper(path)
 
     def _is_listing_cheaper(self, path: str) -> bool:
         znode = self._tree.get(path)
-        return znode is not None and is_listing_cheaper(znode)
+        # The child count of an unreadable znode can be arbitrarily old.
+        return znode is not None and not znode.is_unreadable and is_listing_cheaper(znode) and self._may_list(path)
+
+    def _may_list(self, path: str) -> bool:
+        return (self._tree.get(path) or Znode()).num_children <= self._max_children
 
     def take_new_children(self) -> list[str]:
         """Remove and return the children that were discovered in listings but have not been read."""
@@ -138,22 +148,30 @@ class SelfCheck:
 
     def flag_suspect_parents(
         self, states: Mapping[str, Znode | None], pending: Container[str], unreported: Sequence[Difference]
-    ) -> None:
+    ) -> LongList | None:
         """Schedule a listing of each znode whose children in the tree may be wrong.
 
         A znode is suspect if the child count in its Stat differs from the number of its children in the tree. It is
         also suspect if its pzxid changed without a watch event. ``unreported`` holds the changes that had no event.
+
+        Returns:
+            A parent whose children in the tree are wrong, but which has too many to list.
         """
         changed_parents = {
             difference.path
             for difference in unreported
             if difference.old and difference.new and difference.old.pzxid != difference.new.pzxid
         }
+        long_list = None
         for path, znode in states.items():
             if znode is None or znode.is_unreadable or path in pending:
                 continue
-            if path in changed_parents or znode.num_children != len(self._tree.names(path)):
+            is_miscounted = znode.num_children != len(self._tree.names(path))
+            if is_miscounted and znode.num_children > self._max_children:
+                long_list = LongList(path, znode.num_children)
+            elif is_miscounted or path in changed_parents:
                 self._suspect_parents.add(path)
+        return long_list if long_list and long_list.path in self._tree else None
 
     def record_results(self, batch: Batch, differences: Sequence[Difference]) -> None:
         """Update the counters after a batch. ``differences`` are the changes that the batch made to the tree."""

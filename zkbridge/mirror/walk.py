@@ -49,10 +49,10 @@ class Walk:
         directory_bytes = DIRECTORY_BYTES * len(self.fresh_tree.directories)
         return self._known_bytes + self._window_bytes + directory_bytes + ZNODE_BYTES * self._unlisted_total
 
-    def plan(self, preview_bytes: int) -> BulkRead | None:
-        """Return the next read, or None if everything has been read."""
+    def plan(self, preview_bytes: int, max_children: int | None = None) -> BulkRead | None:
+        """Return the next read, or None if everything has been read. Raise `LongListError` as `BulkRead` does."""
         if self._pending_listings and self._unread_count < WINDOW_ZNODES:
-            return self._plan_listings()
+            return self._plan_listings(max_children)
         paths: list[str] = []
         characters = 0
         self._window = []
@@ -69,14 +69,14 @@ class Walk:
         self._unread_count -= len(paths)
         return BulkRead(Subject.VALUE, paths, preview_bytes=preview_bytes) if paths else None
 
-    def _plan_listings(self) -> BulkRead:
+    def _plan_listings(self, max_children: int | None) -> BulkRead:
         counts: dict[str, int] = {}
         total = 0
         while self._pending_listings and total < WINDOW_ZNODES:
             path, count = self._pending_listings.popleft()
             counts[path] = count
             total += count
-        return BulkRead(Subject.CHILDREN, list(counts), list(counts.values()))
+        return BulkRead(Subject.CHILDREN, list(counts), list(counts.values()), max_children=max_children)
 
     def count_reply(self, results: Sequence[object]) -> None:
         """Include one reply of the current read in `read_count` and `estimated_bytes`."""

@@ -16,6 +16,7 @@ from typing import Literal, NamedTuple
 import msgspec
 
 from zkbridge.model.clock_steps import shift_fields, shift_values
+from zkbridge.model.long_lists import LongList
 from zkbridge.protocol.base import ErrorInfo, Ms, Path
 from zkbridge.protocol.ensemble import MissingMetrics
 from zkbridge.protocol.status import READABLE_STATES, SERVED_STATES, DataDirectory
@@ -72,6 +73,7 @@ class SessionStatus(msgspec.Struct, frozen=True):
         generation: Increases with each connection.
         uses_transaction_stream: Whether changes arrive from the leader's transaction stream rather than from watches.
         on_demand: Why the tree is not mirrored. Unlike the state, it stays set during an outage.
+        long_list: The parent that ``on_demand`` is about, if any.
     """
 
     state: Literal["connecting", "live", "catching-up", "stale", "read-only", "on-demand", "data-directory"]
@@ -86,6 +88,7 @@ class SessionStatus(msgspec.Struct, frozen=True):
     uses_transaction_stream: bool = False
     data_directory: DataDirectory | None = None
     on_demand: ErrorInfo | None = None
+    long_list: LongList | None = None
 
     @property
     def is_serving(self) -> bool:

@@ -216,6 +216,8 @@ class SubtreeCount(Message, frozen=True):
     """When the data was last current. Set only if the answer comes from the last known state."""
     is_lower_bound: bool = False
     """Whether the figures are incomplete. In on-demand mode, counting stops beyond 100,000 znodes."""
+    long_list: ErrorInfo | None = None
+    """The refusal that reading the subtree would meet without ``list_all``, if the count has reached that parent."""
 
 
 class ReadSubtreePage(Request, frozen=True):
@@ -243,6 +245,8 @@ class ReadSubtreePage(Request, frozen=True):
     """Read the Stats from the server, even without ``data`` and ``acl``."""
     list_all: bool = False
     """In on-demand mode, list more than 100,000 children of one znode instead of failing with ``many-children``."""
+    is_job: bool = False
+    """Whether the page is for a job or an export, which the mirror's return would interrupt."""
 
 
 class SubtreeEntry(Message, frozen=True, gc=False):

@@ -28,6 +28,12 @@ DATA_LOSS_CODES: frozenset[str] = frozenset({"restored", "moved-backwards"})
 # The problem code of a tree that exceeds ``mirror_memory_mb``, and the ID of the health check that reports it.
 TREE_TOO_LARGE = "tree-too-large"
 
+# The problem code of a list of children that needs consent, and the ID of the health check for a mirror that lacks it.
+MANY_CHILDREN = "many-children"
+
+# The problem code of a bridge that is connected again, but whose tree is not current yet.
+RELOADING = "reloading"
+
 # The problem code of a request that needs the mirror.
 ON_DEMAND = "on-demand"
 
@@ -129,7 +135,7 @@ class Status(Message, frozen=True):
     ``connecting``: the tree has not been loaded yet.
     ``live``: all data is less than a second old, plus the round trips and up to 10 s of transfers on a slow link.
     ``catching-up``: connected, but the data is older.
-    ``stale``: disconnected, or the server has stopped answering.
+    ``stale``: disconnected, reloading the tree after a reconnection, or the server has stopped answering.
     ``read-only``: connected to a server without a quorum.
     ``no-quorum``: the ensemble has no leader.
     ``on-demand``: connected, and znodes are read only while someone looks at them.
@@ -184,6 +190,6 @@ class Status(Message, frozen=True):
     on_demand: ErrorInfo | None = None
     """Why znodes are read on demand instead of being mirrored. It stays set during an outage.
 
-    The code is ``configured``, ``tree-too-large``, ``too-old`` or ``no-persistent-watches``. ``znodes`` and the change
-    rates are then unknown.
+    The code is ``configured``, ``tree-too-large``, ``many-children``, ``too-old`` or ``no-persistent-watches``.
+    ``znodes`` and the change rates are then unknown.
     """

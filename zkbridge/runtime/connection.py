@@ -10,7 +10,7 @@ from typing import Literal
 
 import msgspec
 
-from zkbridge.common.clusters import DEFAULT_PREVIEW_BYTES, Cluster
+from zkbridge.common.clusters import DEFAULT_MAX_CHILDREN, DEFAULT_PREVIEW_BYTES, Cluster
 from zkbridge.mirror.mirror import Mirror
 from zkbridge.model.connect_string import ConnectString
 from zkbridge.model.dynamic_config import parse_config
@@ -21,7 +21,7 @@ from zkbridge.model.visibility import Revocation, Visibility
 from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.ensemble import Ensemble, ServerSpec
-from zkbridge.protocol.status import ON_DEMAND, Status
+from zkbridge.protocol.status import ON_DEMAND, RELOADING, Status
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.signals import Signal
@@ -58,6 +58,7 @@ class ConnectionConfig:
         preview_bytes: How much of each znode's data the mirror holds.
         requires_watch: Whether the tree must be kept up to date, rather than read once.
         mirror_memory_mb: How much memory the tree may use, or 0 for a share of the available memory.
+        mirror_max_children: The longest list of children that the mirror and the scans may request.
         on_demand: Whether to read znodes on demand even if the tree could be mirrored.
         has_standby: Whether another bridge may be waiting for the session to expire.
     """
@@ -70,6 +71,7 @@ class ConnectionConfig:
     preview_bytes: int = DEFAULT_PREVIEW_BYTES
     requires_watch: bool = True
     mirror_memory_mb: int = 0
+    mirror_max_children: int = DEFAULT_MAX_CHILDREN
     on_demand: bool = False
     has_standby: bool = False
 
@@ -116,7 +118,7 @@ class Connection:
             credentials=config.credentials,
             hidden=context.hidden,
         )
-        self.read_budget = ReadBudget()
+        self.read_budget = ReadBudget(max_value_bytes=context.limits.jute_maxbuffer)
         may_read = self._create_read_check()
         self.learner = self._create_learner(may_read)
         self.mirror = self.mirror_class(
@@ -126,6 +128,7 @@ class Connection:
             clock,
             preview_bytes=config.preview_bytes,
             memory_limit_mb=config.mirror_memory_mb,
+            max_children=config.mirror_max_children,
             hidden_parents=context.hidden.parents,
             stream=self.learner,
             may_read=may_read,
@@ -337,7 +340,7 @@ class Connection:
         """Log each problem and each recovery once, regardless of the number of connection attempts."""
         error = status.error or status.on_demand
         if error is not None and (self._logged_error is None or error.code != self._logged_error.code):
-            logger.warning("%s %s", error.message, error.hint)
+            logger.log(logging.INFO if error.code == RELOADING else logging.WARNING, "%s %s", error.message, error.hint)
         self._logged_error = error
         if status.state not in (self._logged_state, "catching-up"):  # Catching up is too frequent to log.
             self._logged_state = status.state

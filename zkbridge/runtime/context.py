@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
+from zkbridge.common.clusters import DEFAULT_MAX_CHILDREN
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import NO_FILTER, PathFilter
@@ -54,6 +55,7 @@ class Context:
         cpu_clock: Returns the elapsed CPU time in seconds. Features use this clock to limit the work that they do in
             each update. If it is None, the work is not limited.
         has_credentials: Whether the bridge authenticates to ZooKeeper.
+        max_children: The longest list of children that the mirror may request.
         event_observed: Features send this signal to report an event.
         session: The latest state of the bridge's own session.
         clock_steps_ms: The sum of the steps of the wall clock since the start.
@@ -69,6 +71,7 @@ class Context:
     cpu_clock: Callable[[], float] | None = None
     limits: ServerLimits = field(default_factory=ServerLimits)
     has_credentials: bool = False
+    max_children: int = DEFAULT_MAX_CHILDREN
     inputs: Inputs = field(default_factory=Inputs, init=False)
     topics: TopicRegistry = field(default_factory=TopicRegistry, init=False)
     event_observed: Signal[[Event]] = field(default_factory=Signal, init=False)

@@ -5,13 +5,14 @@ been read, and neither its neighbors nor its earlier size predict it. A `BulkRea
 order, and sizes each request by the replies so far, which are a fair sample of the rest. Large values are either common
 enough to be in that sample, or too rare for one request to meet many. The bound is thus a probability.
 
+A list of children cannot be split, so no `BulkRead` of a long one can be constructed without consent.
+
 All reads of a process draw on one `ReadBudget`, which also keeps a slow link free enough for commands and probes.
 """
 
 from __future__ import annotations
 
 import asyncio
-import logging
 import math
 import random
 import time
@@ -24,6 +25,7 @@ from functools import partial
 from itertools import accumulate
 from typing import Any, NamedTuple
 
+from zkbridge.model.long_lists import LongList, LongListError, is_long
 from zkbridge.model.znode import Znode, length_of, unpack
 from zkbridge.protocol.base import Path
 from zkbridge.zookeeper.connection import MAX_FRAME_BYTES
@@ -46,9 +48,14 @@ MAX_PATH_CHARACTERS = 16_000
 # the sample had none is then (2/3)^40, or one in ten million.
 REQUEST_GROWTH = 2
 
-# Before the first reply, a request has at most this many values of unknown size, and each counts with this size.
+# Before the first reply, a request has at most this many values, and each counts with at least this size.
 MAX_UNSAMPLED_VALUES = 4
 UNSAMPLED_VALUE_BYTES = 64_000
+
+# If jute.maxbuffer allows larger values than this, even two in one reply can be too many. A load or a job then starts
+# with one value, and a request has at most this many for each one that was answered.
+HUGE_VALUE_BYTES = 4_000_000
+HUGE_VALUE_REQUEST_GROWTH = 0.25
 
 RESULT_OVERHEAD_BYTES = 85
 # Several times the usual length, because a few lists are a poor sample.
@@ -73,12 +80,6 @@ MAX_IN_FLIGHT_BYTES = 8_000_000
 MAX_STEP_PATHS = 5_000
 MAX_STEP_BYTES = 8_000_000
 ROUND_TRIPS_PER_STEP = 16
-
-CAUTIOUS_PATHS_IN_FLIGHT = 16
-# A load or a job consists of many reads. It counts as finished once they have paused for this long.
-CAUTION_SECONDS = 30.0
-
-log = logging.getLogger(__name__)
 
 
 class Subject(Enum):
@@ -115,9 +116,13 @@ class BulkRead:
             so they never allow a larger request than the sample does.
         preview_bytes: How much of each value to keep. The server sends all of it.
         max_bytes: End early if the sample predicts more than this for all paths.
+        max_children: The length of a list to which the user has consented, if any.
 
     Attributes:
         results: In the order of ``paths``. None stands for a path that has not been read.
+
+    Raises:
+        LongListError: A parent has too many children.
     """
 
     def __init__(
@@ -128,7 +133,15 @@ class BulkRead:
         *,
         preview_bytes: int = WHOLE_VALUE_BYTES,
         max_bytes: float = math.inf,
+        max_children: int | None = None,
     ) -> None:
+        self._long_lists: dict[int, LongList] = {}
+        if subject is Subject.CHILDREN:
+            for position, (path, count) in enumerate(zip(paths, known_sizes, strict=True)):
+                if is_long(count) if max_children is None else count > max_children:
+                    raise LongListError(LongList(path, count))
+                if is_long(count):
+                    self._long_lists[position] = LongList(path, count)
         self.subject = subject
         self.paths = paths
         self.preview_bytes = preview_bytes
@@ -161,17 +174,26 @@ class BulkRead:
         is_too_large = self._answered_count and self.mean_bytes * len(self.paths) > self._max_bytes
         return self._sent_count < len(self.paths) and not is_too_large
 
-    def plan(self, share: Share, max_count: int, reply_bytes: float, chroot_length: int) -> _Request | None:
+    def find_awaited_long_list(self) -> LongList | None:
+        """Return a long list that has been requested, but has not arrived."""
+        sent = self._order[: self._sent_count] if self._long_lists else ()
+        return next((self._long_lists[n] for n in sent if n in self._long_lists and self.results[n] is None), None)
+
+    def plan(self, share: Share, reply_bytes: float, chroot_length: int, *, may_be_huge: bool) -> _Request | None:
         """Return the next request, or None if it must wait for a reply. Pass it to `mark_sent` once it is sent."""
         answered = self._answered_count
         mean_bytes = self.mean_bytes
+        max_count = MAX_PATHS_PER_REQUEST
         if self.subject in (Subject.STAT, Subject.ACL):
             max_count = min(max_count, MAX_SEPARATE_REQUESTS)
         if self.subject is not Subject.STAT:
             free_count = max(share.first_count, share.growth * answered) - (self._sent_count - answered)
             max_count = min(max_count, free_count, max(share.first_count, REQUEST_GROWTH * answered))
-        if self.subject is Subject.VALUE and not answered and not self._known_bytes:
+        if self.subject is Subject.VALUE and not answered:
             max_count, mean_bytes = min(max_count, MAX_UNSAMPLED_VALUES), UNSAMPLED_VALUE_BYTES
+        if self.subject is Subject.VALUE and may_be_huge and share is Share.COMMON:
+            free_count = max(1, share.growth * answered) - (self._sent_count - answered)
+            max_count = min(max_count, free_count, max(1, int(HUGE_VALUE_REQUEST_GROWTH * answered)))
         if max_count <= 0 or not self._has_more:
             return None
         max_count = min(max_count, max(1, int(reply_bytes / mean_bytes)))
@@ -214,7 +236,7 @@ class _Operation:
     session: Session
     generation: int
     on_done: Callable[[int], None]
-    on_reply: Callable[[Sequence[int], int], None]
+    on_reply: Callable[[Sequence[int]], None]
 
 
 @dataclass
@@ -230,34 +252,29 @@ class _Queue:
 class ReadBudget:
     """Limit the replies that all sessions of a process await.
 
-    If a connection is lost during a substantial read, that read may have exhausted the server's heap. A restart looks
-    the same, and a load balancer hides which server it was. The common share therefore always becomes *cautious*: it
-    allows 16 values or one list of children in flight, until the interrupted work has been finished.
+    Args:
+        max_value_bytes: The servers' ``jute.maxbuffer``, or 0 if it is not configured.
 
     Attributes:
         in_flight_bytes: The limit of each share, which follows the link's rate. A larger single read is sent alone.
         interrupted_server: The address of the latest server that was lost during a substantial read.
         interrupted: Set at the first such loss.
+        lost_list_observers: Receive a long list, and the server that was lost before it had sent that list.
     """
 
-    def __init__(self, monotonic: Callable[[], float] = time.monotonic) -> None:
+    def __init__(self, monotonic: Callable[[], float] = time.monotonic, *, max_value_bytes: int = 0) -> None:
         self.in_flight_bytes: float = INITIAL_IN_FLIGHT_BYTES
         self.interrupted_server = ""
         self.interrupted = asyncio.Event()
+        self.lost_list_observers: list[Callable[[LongList, str], None]] = []
+        self._may_be_huge = max_value_bytes > HUGE_VALUE_BYTES
         self._monotonic = monotonic
         self._queues = {share: _Queue(share) for share in Share}
         self._received_bytes = 0
-        self._cautious_until = -math.inf
 
     @property
     def step_bytes(self) -> float:
         return min(MAX_STEP_BYTES, ROUND_TRIPS_PER_STEP * self.in_flight_bytes)
-
-    @property
-    def step_count(self) -> int:
-        """The most paths that one step or page should have."""
-        is_cautious = self._is_cautious(self._queues[Share.COMMON])
-        return ROUND_TRIPS_PER_STEP * CAUTIOUS_PATHS_IN_FLIGHT if is_cautious else MAX_STEP_PATHS
 
     def start(
         self,
@@ -265,14 +282,14 @@ class ReadBudget:
         session: Session,
         share: Share,
         on_done: Callable[[int], None],
-        on_reply: Callable[[Sequence[int], int], None] = lambda positions, size_bytes: None,
+        on_reply: Callable[[Sequence[int]], None] = lambda positions: None,
     ) -> None:
         """Start a read. It needs no deadline, because the session drops a connection that makes no progress.
 
         Args:
             on_done: Receives 0 inside the callback of the last reply, or else the first error code. It can be called
                 before this method returns.
-            on_reply: Receives the positions of the new results, and the size of their reply in bytes.
+            on_reply: Receives the positions of the new results.
         """
         if read.is_done:
             on_done(0)
@@ -285,9 +302,6 @@ class ReadBudget:
         """Send nothing more of a read, and call no callback. Its requests in flight count until they are answered."""
         for queue in self._queues.values():
             queue.operations = deque(operation for operation in queue.operations if operation.read is not read)
-
-    def _is_cautious(self, queue: _Queue) -> bool:
-        return queue.share is Share.COMMON and self._monotonic() < self._cautious_until
 
     def _send_more(self, queue: _Queue) -> None:
         if queue.is_sending:  # A session can answer before `send` returns.
@@ -306,13 +320,10 @@ class ReadBudget:
             if not session.connected or session.generation != operation.generation:
                 _finish(queue, operation, CONNECTION_LOSS)
                 return True
-            max_requests, max_count = get_in_flight_limit(session.round_trip_seconds), MAX_PATHS_PER_REQUEST
-            if self._is_cautious(queue):
-                max_requests, max_count = 1, 1 if read.subject is Subject.CHILDREN else CAUTIOUS_PATHS_IN_FLIGHT
-            if len(queue.in_flight) >= max_requests:
+            if len(queue.in_flight) >= get_in_flight_limit(session.round_trip_seconds):
                 return False
             reply_bytes = min(TARGET_REPLY_BYTES, self.in_flight_bytes / MIN_REQUESTS_IN_FLIGHT)
-            request = read.plan(queue.share, max_count, reply_bytes, len(session.hosts.chroot))
+            request = read.plan(queue.share, reply_bytes, len(session.hosts.chroot), may_be_huge=self._may_be_huge)
             if request is None:
                 continue
             expected_bytes = request.expected_bytes + sum(sent.expected_bytes for sent in queue.in_flight)
@@ -347,15 +358,12 @@ class ReadBudget:
         queue.in_flight.remove(request)
         try:
             if not error:
-                size_bytes = read.add_reply(request, results)
-                self._received_bytes += size_bytes
+                self._received_bytes += read.add_reply(request, results)
                 self._follow_link(*sent, session.round_trip_seconds)
-                if self._is_cautious(queue) and _is_substantial(read, queue.share):
-                    self._cautious_until = self._monotonic() + CAUTION_SECONDS
                 if operation in queue.operations:
-                    operation.on_reply(request.positions, size_bytes)
-            elif error == CONNECTION_LOSS and not session.is_leaving and _is_substantial(read, queue.share):
-                self._become_cautious(session.server)
+                    operation.on_reply(request.positions)
+            elif error == CONNECTION_LOSS:
+                self._on_connection_loss(queue, operation)
             if (error or read.is_done) and operation in queue.operations:
                 _finish(queue, operation, error)
         finally:
@@ -369,12 +377,15 @@ class ReadBudget:
         if elapsed_seconds > target_seconds or fitting_bytes > self.in_flight_bytes:
             self.in_flight_bytes = min(max(fitting_bytes, MIN_IN_FLIGHT_BYTES), MAX_IN_FLIGHT_BYTES)
 
-    def _become_cautious(self, server: str) -> None:
-        if self._cautious_until != math.inf:
-            log.info("Lost %s during a bulk read. Further reads are smaller, in case that was the cause.", server)
-        self._cautious_until = math.inf
-        self.interrupted_server = server
-        self.interrupted.set()
+    def _on_connection_loss(self, queue: _Queue, operation: _Operation) -> None:
+        read, session = operation.read, operation.session
+        if not session.is_leaving and _is_substantial(read, queue.share):
+            self.interrupted_server = session.server
+            self.interrupted.set()
+        was_abandoned = session.is_leaving and operation not in queue.operations
+        if not was_abandoned and (long_list := read.find_awaited_long_list()):
+            for observer in self.lost_list_observers:
+                observer(long_list, session.server)
 
 
 def _finish(queue: _Queue, operation: _Operation, error: int) -> None:
@@ -383,7 +394,7 @@ def _finish(queue: _Queue, operation: _Operation, error: int) -> None:
 
 
 def _is_substantial(read: BulkRead, share: Share) -> bool:
-    """Exclude the light reads that are in flight all the time, or every failure of a server would slow the reload."""
+    """Exclude the light reads that are in flight all the time, which cannot be why a server has failed."""
     is_load_or_job = share is Share.COMMON and read.subject in (Subject.VALUE, Subject.CHILDREN) and len(read.paths) > 1
     return is_load_or_job or read.is_heavy
 
@@ -396,7 +407,7 @@ def get_in_flight_limit(round_trip_seconds: float) -> int:
 
 def is_listing_cheaper(znode: Znode) -> bool:
     """Return whether the children take fewer bytes than the value. Either read tests the same permission."""
-    return ASSUMED_NAME_BYTES * znode.num_children < znode.data_length
+    return ASSUMED_NAME_BYTES * znode.num_children < znode.data_length and not is_long(znode.num_children)
 
 
 class BulkReader:
@@ -457,12 +468,12 @@ class Cursor:
     async def read(self, paths: Sequence[Path]) -> Sequence[bytes | int | None]:
         """Return at least one result. If the values are too large for one step, the others are None."""
         if not self._preview_bytes:
-            self.step_count = self._reader.budget.step_count
+            self.step_count = MAX_STEP_PATHS
             return await self._reader.read_without_data(paths)
         step_bytes = self._reader.budget.step_bytes
         read = BulkRead(Subject.VALUE, paths, preview_bytes=self._preview_bytes, max_bytes=step_bytes)
         results = await self._reader.read(read)
         # Half of the limit leaves room for the sample's error.
         fitting_count = int(step_bytes / 2 / read.mean_bytes)
-        self.step_count = max(1, min(self._reader.budget.step_count, 4 * self.step_count, fitting_count))
+        self.step_count = max(1, min(MAX_STEP_PATHS, 4 * self.step_count, fitting_count))
         return results

@@ -17,7 +17,7 @@ from zkbridge.model.transaction_size import expanded_auth_bytes
 from zkbridge.model.znode import QUOTA_ROOT
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import CommandError, Ms
-from zkbridge.protocol.status import ACCEPT_HINT, DATA_LOSS_CODES, READABLE_STATES, Status
+from zkbridge.protocol.status import ACCEPT_HINT, DATA_LOSS_CODES, READABLE_STATES, RELOADING, Status
 from zkbridge.zookeeper.bulk_read import BulkRead, BulkReader, ReadBudget, Share
 from zkbridge.zookeeper.errors import (
     CONNECTION_LOSS,
@@ -164,6 +164,10 @@ class CommandClient:
         if status.state == "read-only":
             text = f"Zooscope is connected to {server}, which has no quorum and is read-only, so nothing was done."
             raise CommandError("read-only", text, "Try again when the ensemble has a quorum.")
+        if status.problem is not None and status.problem.code == RELOADING:
+            raise CommandError(
+                "not-live", f"Zooscope is reloading the tree, so {outcome}.", "Try again when it is live."
+            )
         hint = "Try again when Zooscope has reconnected."
         if status.problem is not None and status.problem.code in DATA_LOSS_CODES:  # Waiting would not help.
             hint = ACCEPT_HINT

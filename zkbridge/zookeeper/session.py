@@ -26,9 +26,11 @@ from kazoo.protocol.serialization import Connect
 from zkbridge.common.backoff import Backoff, add_jitter
 from zkbridge.model.connect_string import ConnectString
 from zkbridge.model.hidden import NO_FILTER, PathFilter
+from zkbridge.model.long_lists import LongList
 from zkbridge.model.observations import SessionStatus, WatchEvent, format_address
 from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.editing import AclEntry
+from zkbridge.protocol.status import RELOADING
 from zkbridge.zookeeper import diagnosis
 from zkbridge.zookeeper.auth import AuthenticationError, ClusterCredentials, DigestCredentials, check_admitted
 from zkbridge.zookeeper.capability_probe import ClickHouseKeeperError, detect_capabilities
@@ -598,6 +600,7 @@ def build_session_status(
     is_live: bool,
     behind_since: Ms | None,
     on_demand: ErrorInfo | None,
+    long_list: LongList | None,
     has_published: bool,
     zxid: int,
     znodes_read: int,
@@ -626,6 +629,10 @@ def build_session_status(
         state = "live" if behind_since is None else "catching-up"
     elif has_published or (on_demand is not None and session.generation):
         state = "stale"
+    is_reloading = state == "stale" or (state == "connecting" and session.generation > 1)
+    if is_reloading and session.connected and error is None:
+        message = f"Zooscope is connected to {session.server}, and is reloading the tree."
+        error = ErrorInfo(RELOADING, message, "It sees no changes until it has finished.")
     since = previous.since
     if state == "catching-up" and behind_since is not None:
         since = behind_since
@@ -643,4 +650,5 @@ def build_session_status(
         error=error,
         uses_transaction_stream=uses_transaction_stream,
         on_demand=on_demand,
+        long_list=long_list,
     )

@@ -67,8 +67,9 @@ export class Banner extends AppComponent {
 function renderConnectionNote({ connection, status, now }: ViewState, isHealthUnknown: boolean): unknown {
   if (connection.state === "DATA DIRECTORY") return nothing;
   if (connection.state === "ON DEMAND") {
-    // A tree that is too large is a health problem, which the banner already reports.
-    const reason = status?.on_demand?.code === "tree-too-large" ? "" : status?.on_demand?.message;
+    // A tree or a parent that is too large is a health problem, which the banner already reports.
+    const isProblem = ["tree-too-large", "many-children"].includes(status?.on_demand?.code ?? "");
+    const reason = isProblem ? "" : status?.on_demand?.message;
     // An unknown status already says what is not checked.
     if (isHealthUnknown) return html`<p class="outage-note">${reason}</p>`;
     return html`<p class="outage-note"><b>On-demand mode:</b> only the servers are checked. ${reason}</p>`;

@@ -128,6 +128,8 @@ def plan_deletion(page: Page) -> None:
     expect(dialog).to_contain_text("cannot be restored")
     if SUBTREE_ZNODES > MAX_UNASKED_ZNODES:
         page.button("Dry run").click()
+        if LEAK_ZNODES > MAX_UNASKED_ZNODES * LEAK_PARENTS:
+            page.button("List children").click(timeout=STEP_TIMEOUT_MS)
     else:
         export_leak(page)
     page.tab.get_by_label("To confirm, type the path").fill(LEAK_PATH)

@@ -61,6 +61,7 @@ def serve(hosts: str) -> Iterator[tuple[Stack, ApiClient]]:
     """Start Zooscope, and wait until the mirror and the history have the tree."""
     stack = Stack(hosts)
     stack.environment["ZOOSCOPE_HISTORY_DIR"] = str(stack.directory / "history")
+    stack.environment["ZOOSCOPE_MIRROR_MAX_CHILDREN"] = str(2 * max(ZNODE_COUNTS))
     with stack:
         api = ApiClient(stack)
         wait_for("the tree is loaded", lambda: api.get("/api/subtree", path=ROOT).get("exists"), JOB_TIMEOUT_SECONDS)

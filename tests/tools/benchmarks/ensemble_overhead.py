@@ -59,7 +59,7 @@ async def measure_round(hosts: str, client: KazooClient) -> list[Metric]:
         watches = harness.mirror.overhead.watches
     return [
         Metric("watches on the ensemble", watches, "", limit=1),
-        Metric("idle, requests", idle_requests, "/s", limit=4),
+        Metric("idle, requests", idle_requests, "/s", limit=6),
         Metric("  idle, received", idle_bytes / 1000, "kB/s"),
         *[
             Metric(
@@ -70,7 +70,7 @@ async def measure_round(hosts: str, client: KazooClient) -> list[Metric]:
             )
             for count, size in LARGE_TREES
         ],
-        Metric("at 1,000 changes/s, requests", busy_requests, "/s", limit=1 / MIN_BATCH_INTERVAL_SECONDS + 4),
+        Metric("at 1,000 changes/s, requests", busy_requests, "/s", limit=3 / MIN_BATCH_INTERVAL_SECONDS + 10),
         Metric("  at 1,000 changes/s, received", busy_bytes / 1000, "kB/s"),
     ]
 

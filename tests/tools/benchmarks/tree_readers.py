@@ -108,7 +108,7 @@ async def read_with_mirror(hosts: str) -> None:
 
     MultiRead.deserialize = record_reply_size  # type: ignore[method-assign]
     start = time.monotonic()
-    async with running_mirror(hosts, 20.0) as harness:
+    async with running_mirror(hosts, 20.0, max_children=sys.maxsize) as harness:
         await harness.wait_until("live", lambda: harness.mirror.is_live, 300.0)
         end = time.monotonic()
         detector = ApplicationDetector(harness.tree)

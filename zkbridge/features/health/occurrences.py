@@ -101,7 +101,7 @@ class ChangeWatcher:
         return watched.has_unreadable
 
     def _on_differences(self, differences: Sequence[Difference] | None) -> None:
-        is_first_read = differences is None or self._context.session.on_demand is not None
+        is_first_read = differences is None
         has_lost_data = self._tree.zxid < self._last_zxid
         self._last_zxid = self._tree.zxid
         if is_first_read or has_lost_data:

@@ -9,7 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
+from zkbridge.common.clusters import DEFAULT_MAX_CHILDREN
 from zkbridge.features.health.replicas import Comparison, Copies, describe_difference, is_replicated
+from zkbridge.model.long_lists import LongList
 from zkbridge.model.znode import Znode, join, unpack
 from zkbridge.protocol.base import Path
 from zkbridge.zookeeper.bulk_read import BulkRead, Cursor, Subject
@@ -25,11 +27,19 @@ class ReplicaScan:
 
     Args:
         on_progress: Called after each batch with the number of znodes in that batch.
+        max_children: The children of a parent that has more are not compared.
     """
 
-    def __init__(self, replicas: Replicas, chroot: Path, on_progress: Callable[[int], None]) -> None:
+    def __init__(
+        self,
+        replicas: Replicas,
+        chroot: Path,
+        on_progress: Callable[[int], None],
+        max_children: int = DEFAULT_MAX_CHILDREN,
+    ) -> None:
         self._replicas = replicas
         self._chroot = chroot
+        self._max_children = max_children
         self._on_progress = on_progress
         self._comparison = Comparison(replicas.servers, replicas.unavailable)
         self._paths_to_read = ["/"]
@@ -55,9 +65,12 @@ class ReplicaScan:
         candidates = []
         for path, *results in zip(paths, first.values(), *others, strict=True):
             copies = {result for result in results if isinstance(result, bytes)}
+            child_count = max((unpack(packed).num_children for packed in copies), default=0)
             if NO_AUTH in results:
                 self._comparison.unreadable_count += 1
-            elif child_count := max((unpack(packed).num_children for packed in copies), default=0):
+            elif child_count > self._max_children:
+                self._comparison.long_lists.append(LongList(path, child_count))
+            elif child_count:
                 self._child_counts_to_list[path] = child_count
             if results.count(results[0]) < len(results) and is_replicated(self._chroot + path):
                 candidates.append(path)
@@ -77,7 +90,10 @@ class ReplicaScan:
             counts.append(count)
             total += count
         readers = self._replicas.readers.values()
-        listings = [await reader.read(BulkRead(Subject.CHILDREN, paths, counts)) for reader in readers]
+        listings = [
+            await reader.read(BulkRead(Subject.CHILDREN, paths, counts, max_children=self._max_children))
+            for reader in readers
+        ]
         for path, *results in zip(paths, *listings, strict=True):
             if NO_AUTH in results:
                 self._comparison.unreadable_count += 1

@@ -21,10 +21,12 @@ from msgspec.structs import replace
 
 from zkbridge.features.health.check import ENSEMBLE, Check, CheckResult, format_path
 from zkbridge.features.health.server_reports import format_servers
+from zkbridge.model.long_lists import RAISE_HEAP_HINT, LongList
 from zkbridge.model.observations import format_hex
 from zkbridge.model.text import format_count
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.base import Path
+from zkbridge.protocol.prefixes import covers
 
 MAX_PROBLEMS = 50
 
@@ -128,6 +130,7 @@ class Comparison:
         differences: Maps the path of each differing znode to a description. Only the `MAX_PROBLEMS` paths closest to
             the root are kept.
         unreadable_count: The number of znodes that at least one server did not allow Zooscope to read.
+        long_lists: The parents with too many children to list.
     """
 
     servers: Sequence[str]
@@ -135,6 +138,7 @@ class Comparison:
     differences: dict[Path, str] = field(default_factory=dict)
     difference_count: int = 0
     unreadable_count: int = 0
+    long_lists: list[LongList] = field(default_factory=list)
 
     def add_difference(self, path: Path, description: str) -> None:
         self.difference_count += 1
@@ -152,6 +156,12 @@ class Comparison:
                 f"{format_count(self.unreadable_count, 'unreadable subtree')} could not be compared. Give Zooscope "
                 "credentials with read access, and list every server in the connect string."
             )
+        if self.long_lists:
+            longest = max(self.long_lists, key=lambda long_list: long_list.child_count)
+            reasons.append(
+                f"The children of {format_count(len(self.long_lists), 'znode')} were not compared. "
+                f"{longest.describe(format_path(longest.path))} {RAISE_HEAP_HINT} Then raise `mirror_max_children`."
+            )
         problems = []
         if self.differences:
             # One diverged server usually differs in many znodes. They are grouped, so that they make one incident.
@@ -164,4 +174,14 @@ class Comparison:
                 problems.append(REPLICA_DIVERGENCE.build_problem("critical", path, message, caused_by=summary.id))
         # A server that was not compared may be the one that an earlier comparison found to be diverged.
         reason = " ".join([*reasons, *scope_reasons])
-        return CheckResult(REPLICA_DIVERGENCE, problems, reason, "replicas", is_partial=not self.unavailable)
+        return CheckResult(
+            REPLICA_DIVERGENCE,
+            problems,
+            reason,
+            "replicas",
+            is_partial=not self.unavailable,
+            is_unknown_subject=self._was_not_listed,
+        )
+
+    def _was_not_listed(self, subject: str) -> bool:
+        return any(subject == ENSEMBLE or covers(path, subject) for path, _ in self.long_lists)

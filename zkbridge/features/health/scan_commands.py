@@ -76,7 +76,7 @@ def create_scanners(context: Context, connection: Connection, monitor: ScanMonit
         async with connect_replicas(
             members, create_session, connection.report_probe_session, connection.read_budget
         ) as replicas:
-            comparison = await ReplicaScan(replicas, context.chroot, on_progress).run()
+            comparison = await ReplicaScan(replicas, context.chroot, on_progress, context.max_children).run()
         monitor.set_comparison(comparison, started_at_ms)
 
     return {"acls": run_acl_scan, "replicas": run_comparison}

@@ -41,7 +41,7 @@ class ScanMonitor:
         self._results["acls"] = summary.build_results(self._scope_reasons)
 
     def set_comparison(self, comparison: Comparison, started_at_ms: Ms) -> None:
-        is_complete = len(comparison.servers) > 1 and not comparison.unavailable
+        is_complete = len(comparison.servers) > 1 and not (comparison.unavailable or comparison.long_lists)
         self.replicas_agreed_at_ms = started_at_ms if is_complete and not comparison.difference_count else 0
         self._results["replicas"] = [comparison.build_result(self._scope_reasons)]
 

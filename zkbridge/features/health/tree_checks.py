@@ -27,6 +27,16 @@ CHILD_LIST_SIZE = Check(
     "`jute.maxbuffer` on the Java clients that list them.",
 )
 
+CHILD_LIMIT = Check(
+    "child-limit",
+    "Limit of children",
+    "znode",
+    impact="Past `mirror_max_children`, Zooscope's next reload of the tree stops the history, undo and the alerts on "
+    "znodes.",
+    remedy="Delete the children that are no longer needed. Otherwise make sure that the servers have that much free "
+    "heap, then raise `mirror_max_children`, and restart Zooscope.",
+)
+
 SESSION_CLOSE_SIZE = Check(
     "session-close-size",
     "Session close size",

@@ -6,6 +6,7 @@ bulk load or a resync.
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
@@ -100,27 +101,37 @@ class TreeIndex:
 
     Args:
         min_bytes: The minimum size at which znode data, a child list or a session's list of ephemerals is tracked.
+        min_children: The same for the number of children.
 
     Attributes:
         data_lengths: Maps the path of each large znode to the length of its data.
         sequence_numbers: The next sequence number of each parent that has used up half of the available numbers.
         child_lists: The size of each parent's list of child names.
+        child_counts: The number of children of each parent that has many.
         ephemeral_lists: The size of each session's list of ephemeral znode paths.
         deep_branches: For each branch, maps the parents of very deep znodes to the depth of their children.
     """
 
     def __init__(
-        self, tree: TreeReader, min_bytes: int, chroot: Path = "", path_filter: PathFilter = NO_FILTER
+        self,
+        tree: TreeReader,
+        min_bytes: int,
+        chroot: Path = "",
+        path_filter: PathFilter = NO_FILTER,
+        *,
+        min_children: float = math.inf,
     ) -> None:
         self.credentials = CredentialIndex(tree, chroot, path_filter)
         self.data_lengths: dict[Path, int] = {}
         self.sequence_numbers: dict[Path, int] = {}
         self.child_lists = ListSizes[Path](tree.names, min_bytes)
+        self.child_counts: dict[Path, int] = {}
         self.ephemeral_lists = ListSizes[int](lambda session: tree.owners.get(session, ()), min_bytes, chroot)
         self.deep_branches: dict[Path, dict[Path, int]] = {}
         self.is_complete = False
         self._tree = tree
         self._min_bytes = min_bytes
+        self._min_children = min_children
         self._chroot_depth = chroot.count("/")
         quota_roots = () if chroot else _find_quota_roots(tree)
         # The usage of each quota, excluding the znode on which the quota is set. The servers update their own usage
@@ -236,6 +247,10 @@ class TreeIndex:
 
     def _update_parent(self, parent: Path, added_bytes: int = 0) -> None:
         self.child_lists.update(parent, added_bytes)
+        if (child_count := len(self._tree.names(parent))) >= self._min_children:
+            self.child_counts[parent] = child_count
+        else:
+            self.child_counts.pop(parent, None)
         child_depth = self._chroot_depth + parent.rstrip("/").count("/") + 1
         if child_depth <= MAX_PATH_DEPTH:
             return

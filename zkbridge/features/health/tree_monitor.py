@@ -16,6 +16,7 @@ from zkbridge.features.health.quotas import QuotaCheck, get_limits_path
 from zkbridge.features.health.report import INTERNAL_ERROR_REASON
 from zkbridge.features.health.thresholds import Thresholds
 from zkbridge.features.health.tree_checks import (
+    CHILD_LIMIT,
     CHILD_LIST_SIZE,
     QUOTA,
     SEQUENCE_COUNTER,
@@ -27,6 +28,7 @@ from zkbridge.features.health.tree_checks import (
 from zkbridge.features.health.tree_index import TreeIndex
 from zkbridge.mirror.tree import Difference
 from zkbridge.model.limits import Limit
+from zkbridge.model.long_lists import LongList
 from zkbridge.model.observations import format_hex, parse_hex
 from zkbridge.model.text import format_count, format_duration
 from zkbridge.model.transaction_size import close_session_bytes
@@ -34,6 +36,7 @@ from zkbridge.model.znode import STAT, parent_of
 from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.prefixes import get_prefixes_under
 from zkbridge.protocol.problems import Measurement, Problem, Unit
+from zkbridge.protocol.status import RELOADING
 from zkbridge.protocol.topics import MAX_PATH_DEPTH
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.signals import Signal
@@ -51,9 +54,13 @@ REPLY_OVERHEAD_BYTES = 16 + 4 + STAT.size
 # A setData request has a header, the lengths of the path and of the data, and a version.
 REQUEST_OVERHEAD_BYTES = 8 + 4 + 4 + 4
 
-# Sizes are tracked once they reach this fraction of jute.maxbuffer, so that a trend is known before the first warning.
+# A name has a length prefix, and there are too few names of one byte for a long list.
+MIN_LISTED_NAME_BYTES = 4 + 2
+
+# Sizes are tracked once they reach this fraction of their limit, so that a trend is known before the first warning.
 TRACKED_FRACTION = 0.4
 
+# The checks of ZooKeeper's limits, which also apply to a data directory.
 CHECKS = (ZNODE_DATA_SIZE, CHILD_LIST_SIZE, SESSION_CLOSE_SIZE, SEQUENCE_COUNTER, TREE_DEPTH, QUOTA, SUBTREE_GROWTH)
 
 # The checks for which znodes outside the chroot matter.
@@ -83,7 +90,8 @@ def explain_unusable_tree(context: Context) -> str:
     if session.on_demand is not None:
         return ON_DEMAND_REASON
     if not session.is_serving:
-        return LOADING_REASON if session.state == "connecting" and session.error is None else DISCONNECTED_REASON
+        is_loading = session.state == "connecting" if session.error is None else session.error.code == RELOADING
+        return LOADING_REASON if is_loading else DISCONNECTED_REASON
     if session.state == "read-only":
         return READ_ONLY_REASON
     if "/" not in context.tree:
@@ -109,6 +117,7 @@ class TreeMonitor:
         self._quotas = QuotaCheck(context.tree)
         self._data_thresholds = Thresholds[Path](warning=0.75, critical=0.95)
         self._child_list_thresholds = Thresholds[Path](warning=0.75, critical=0.9)
+        self._child_count_thresholds = Thresholds[Path](warning=0.8)
         # Warn at half of the limit. The limit defaults to twice jute.maxbuffer, but a server can be configured to
         # accept only slightly more than jute.maxbuffer.
         self._session_thresholds = Thresholds[int](warning=0.5, critical=0.8)
@@ -123,6 +132,7 @@ class TreeMonitor:
             TREE_DEPTH: self._check_depths,
             QUOTA: lambda now_ms: self._quotas.evaluate(self._index.quota_usage, now_ms),
             SUBTREE_GROWTH: self._check_growth,
+            CHILD_LIMIT: self._check_child_counts,
         }
         self._failed_checks: set[Check] = set()
         # Where each reported session has its ephemerals. An entry stays while an ACL conceals them.
@@ -142,8 +152,9 @@ class TreeMonitor:
     def evaluate(self, now_ms: Ms) -> list[CheckResult]:
         self.run_step()
         if skip_reason := self.explain_skip():
-            return [CheckResult(check, skip_reason=skip_reason) for check in CHECKS]
-        return [self._run_check(check, now_ms) for check in CHECKS]
+            known = {CHILD_LIST_SIZE: list(self._check_unlisted_parent())}
+            return [CheckResult(check, known.get(check, ()), skip_reason) for check in self._checks]
+        return [self._run_check(check, now_ms) for check in self._checks]
 
     def check_credentials(self) -> CheckResult:
         """Report unredacted credentials. Hidden and unreadable znodes leave no gap, because users cannot read them."""
@@ -162,7 +173,8 @@ class TreeMonitor:
 
     def _create_index(self) -> TreeIndex:
         min_bytes = max(1, int(self._context.limits.packet_bytes.value * TRACKED_FRACTION))
-        return TreeIndex(self._tree, min_bytes, self._context.chroot, self._context.hidden)
+        min_children = self._context.max_children * TRACKED_FRACTION
+        return TreeIndex(self._tree, min_bytes, self._context.chroot, self._context.hidden, min_children=min_children)
 
     def _on_tree_changed(self, differences: Sequence[Difference] | None) -> None:
         if differences is not None and self._index.can_apply(differences):
@@ -190,6 +202,8 @@ class TreeMonitor:
             )
         if self._context.chroot and result.check in ENSEMBLE_WIDE_CHECKS:
             return replace(result, skip_reason=CHROOT_REASON, is_partial=True)
+        if result.check is CHILD_LIMIT:  # The mirror lists neither hidden nor unreadable znodes.
+            return result
         if self._context.hidden.hidden:
             return replace(result, skip_reason=HIDDEN_REASON, is_partial=True)
         if self._tree.unreadable:
@@ -248,6 +262,30 @@ class TreeMonitor:
             ),
             now_ms=now_ms,
         )
+
+    def _check_unlisted_parent(self) -> Iterator[Problem]:
+        """Report the parent that has stopped the mirror, if its Stat proves that the list is too large."""
+        if (long_list := self._context.session.long_list) is None:
+            return
+        path, count = long_list
+        if (min_bytes := count * MIN_LISTED_NAME_BYTES) > self._context.limits.packet_bytes.value:
+            message = f"{format_path(path)} has {count:,} children. Listing them takes at least {min_bytes:,} bytes."
+            yield CHILD_LIST_SIZE.build_problem("critical", path, message, evidence="The Stat of the znode.")
+
+    def _check_child_counts(self, now_ms: Ms) -> CheckResult:
+        limit = Limit(self._context.max_children, "configured")
+        counts = self._child_count_thresholds.select(self._index.child_counts)
+        problems = [
+            CHILD_LIMIT.build_problem(
+                rating.severity,
+                path,
+                LongList(path, counts[path]).describe(format_path(path)),
+                measurement=Measurement(counts[path], "count", *limit),
+                limit_reached_at=rating.limit_reached_at,
+            )
+            for path, rating in self._child_count_thresholds.rate(_to_fractions(counts, limit), now_ms).items()
+        ]
+        return CheckResult(CHILD_LIMIT, problems)
 
     def _check_sequence_counters(self, now_ms: Ms) -> CheckResult:
         return _check_znodes(

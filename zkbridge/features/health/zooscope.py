@@ -14,7 +14,7 @@ from zkbridge.model.text import format_list
 from zkbridge.model.znode import join
 from zkbridge.protocol.base import ErrorInfo, Ms
 from zkbridge.protocol.problems import Problem
-from zkbridge.protocol.status import DATA_LOSS_CODES, TREE_TOO_LARGE
+from zkbridge.protocol.status import DATA_LOSS_CODES, MANY_CHILDREN, RELOADING, TREE_TOO_LARGE
 from zkbridge.runtime.context import Context
 
 DISCONNECTED = Check(
@@ -33,6 +33,13 @@ TREE_SIZE = Check(
     "zooscope",
     impact="Zooscope reads znodes on demand. It records no history, and checks neither the tree nor applications.",
     remedy="Raise `mirror_memory_mb`, or mirror a smaller part of the tree.",
+)
+UNLISTED_PARENT = Check(
+    MANY_CHILDREN,
+    "Too many children to mirror",
+    "znode",
+    impact="Zooscope reads znodes on demand, and checks neither the tree nor applications. Nothing can be restored.",
+    remedy="Raise the servers' heap if necessary. Then delete children, or raise `mirror_max_children`.",
 )
 STORAGE = Check(
     "storage",
@@ -68,6 +75,7 @@ class ZooscopeMonitor:
         if not self._context.profile.is_data_directory:
             yield self._check_connection()
             yield self._check_tree_size()
+            yield self._check_unlisted_parent()
             yield self._tree_monitor.check_credentials()
         if self._context.has_credentials:
             yield self._check_top_level()
@@ -105,6 +113,19 @@ class ZooscopeMonitor:
         fits = self._context.session.is_serving or (error is not None and error.code == "configured")
         return CheckResult(TREE_SIZE, skip_reason="" if fits else explain_unusable_tree(self._context))
 
+    def _check_unlisted_parent(self) -> CheckResult:
+        session = self._context.session
+        if session.long_list is None or session.on_demand is None:
+            reason = "" if session.is_serving else explain_unusable_tree(self._context)
+            return CheckResult(UNLISTED_PARENT, skip_reason=reason)
+        path = session.long_list.path
+        message = (
+            f"{session.long_list.describe(format_path(path))} Zooscope has stopped the history, undo and the alerts on "
+            "znodes."
+        )
+        problem = UNLISTED_PARENT.build_problem("warning", path, message)
+        return CheckResult(UNLISTED_PARENT, [replace(problem, remedy=session.on_demand.hint)])
+
     def _check_connection(self) -> CheckResult:
         session = self._context.session
         error = self._ensemble.add_connection_advice(session.error)
@@ -112,8 +133,10 @@ class ZooscopeMonitor:
             message = f"Zooscope is connected to {session.server}, which is read-only and may be out of date."
         elif session.is_connected:
             return CheckResult(DISCONNECTED)
-        elif error is None and (session.state == "connecting" or session.znodes_read):
+        elif error is None and session.state == "connecting":
             return CheckResult(DISCONNECTED, skip_reason=LOADING_REASON)
+        elif error is not None and error.code == RELOADING:
+            message = error.message
         else:
             message = f"Zooscope is not connected to the ensemble. {error.message if error else ''}".strip()
         cause = "data-loss" if error is not None and error.code in DATA_LOSS_CODES else "ensemble-unavailable"

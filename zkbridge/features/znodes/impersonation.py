@@ -15,8 +15,8 @@ import msgspec
 from kazoo.security import make_digest_acl_credential
 
 from zkbridge.features.znodes.commands import ZnodeCommands
-from zkbridge.features.znodes.on_demand.reader import MANY_CHILDREN
 from zkbridge.model.hidden import NO_FILTER, PathFilter
+from zkbridge.model.long_lists import is_long
 from zkbridge.model.znode import join
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError
@@ -62,10 +62,11 @@ class ImpersonationCommand:
         async with self._session_slots, self._open_session(f"{request.user}:{request.password}") as client:
             identity_view = await ZnodeCommands(client, self._hidden).read(ReadZnode(path=request.path))
             child_count = identity_view.stat.children if identity_view.stat and not identity_view.unreadable else 0
-            skipped_count = child_count if child_count > MANY_CHILDREN else 0
+            skipped_count = child_count if is_long(child_count) else 0
             (whoami,) = await client.read(WhoAmI())
-            listing = BulkRead(Subject.CHILDREN, [request.path], [child_count])
-            (result,) = [[]] if skipped_count else await client.bulk.read(listing)
+            result: list[str] | int = []
+            if not skipped_count:
+                (result,) = await client.bulk.read(BulkRead(Subject.CHILDREN, [request.path], [child_count]))
             names = sorted(result) if isinstance(result, list) else None
             listed_names = (names or [])[:MAX_LISTED_CHILDREN]
             acls = await client.bulk.read(BulkRead(Subject.ACL, [join(request.path, name) for name in listed_names]))

@@ -115,9 +115,6 @@ class PageReader:
                 results[path] = reply[1] if isinstance(reply, tuple) else reply
         return Revisions([_to_revision(results[path]) for path in request.paths])
 
-    def _fit_to_budget(self, request: ReadSubtreePage) -> ReadSubtreePage:
-        return msgspec.structs.replace(request, znodes=min(request.znodes, self._client.bulk.budget.step_count))
-
     async def _read_page_acls(self, items: Sequence[PageItem], request: ReadSubtreePage) -> int:
         """Read the ACLs if they were requested, and return how many of the items fit into the page."""
         if not request.acl:
@@ -384,7 +381,7 @@ class SubtreeReadCommands(PageReader):
 
     async def _read_page(self, request: ReadSubtreePage) -> tuple[list[PageItem], bool]:
         """Select a page, and read its data and ACLs from the ensemble. Large ACLs end the page early."""
-        items, has_more = await self._select_page(self._fit_to_budget(request))
+        items, has_more = await self._select_page(request)
         if request.data or request.stat:
             await self._read_znodes(items, request.data)
         else:  # The mirror gets no events for these, so their child counts may be outdated.

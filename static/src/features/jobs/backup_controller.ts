@@ -6,10 +6,11 @@ import type { AppComponent } from "../../ui/app_component";
 import { saveFile } from "../../ui/download";
 import { note, errorNote } from "../../ui/form";
 import { icon } from "../../ui/icons";
+import { askToListAll, MANY_CHILDREN } from "../../ui/list_all_dialog";
 import "./jobs.css";
 
-/** An upper bound for the length of an export's last line, which summarizes the export. */
-const MAX_TRAILER_BYTES = 400;
+/** An upper bound for the end of an export, which either summarizes it or says why it has failed. */
+const MAX_TAIL_BYTES = 16_000;
 
 /** Millions of znodes take many minutes. The button shows the progress, and closing the dialog cancels the export. */
 const EXPORT_TIMEOUT_MS = 3_600_000;
@@ -92,7 +93,7 @@ export class BackupController implements ReactiveController {
     </div>`;
   }
 
-  private async download(): Promise<void> {
+  private async download(listAll?: true): Promise<void> {
     if (this.state.phase !== "idle") return;
     this.abortController = new AbortController();
     this.setState({ phase: "running", receivedBytes: 0 });
@@ -101,19 +102,25 @@ export class BackupController implements ReactiveController {
     let staleSinceMs = 0;
     for (const path of this.getPaths()) {
       const { ok, value, error } = await this.host.services.api.request("GET", "/api/export", {
-        query: { path, ...SOURCES[this.source].query },
+        query: { path, list_all: listAll, inline_errors: true, ...SOURCES[this.source].query },
         file: true,
         timeoutMs: EXPORT_TIMEOUT_MS,
         onProgress: (receivedBytes) => this.setState({ phase: "running", receivedBytes }),
         signal: this.abortController.signal,
       });
       const trailer = ok ? await readTrailer(value.file) : null;
-      if (!ok || !trailer) return this.setState({ phase: "idle", error: error ?? INCOMPLETE_EXPORT });
+      if (!ok || !trailer) return this.fail(error ?? (ok ? await readProblem(value.file) : null) ?? INCOMPLETE_EXPORT);
       files.push(new File([value.file], saveFile(value.file, value.headers)));
       trailers.push(trailer);
       staleSinceMs = Number(value.headers.get("Zooscope-Stale-Since"));
     }
     this.setState({ phase: "saved", files, trailers, staleSinceMs });
+  }
+
+  private async fail(error: ErrorInfo): Promise<void> {
+    const needsConsent = error.code === MANY_CHILDREN;
+    this.setState({ phase: "idle", error: needsConsent ? null : error });
+    if (needsConsent && (await askToListAll(this.host.services.dialogs, error))) await this.download(true);
   }
 
   private setState(state: BackupState): void {
@@ -150,7 +157,13 @@ function renderResult(fileNames: readonly string[], trailers: readonly ExportTra
 
 /** Parses the last line of an export. Returns null if the file is truncated. */
 async function readTrailer(file: Blob): Promise<ExportTrailer | null> {
-  const tail = (await file.slice(-MAX_TRAILER_BYTES).text()).trimEnd();
+  const tail = (await file.slice(-MAX_TAIL_BYTES).text()).trimEnd();
   const lastLine = tail.slice(tail.lastIndexOf("\n") + 1);
   return lastLine.startsWith('{"end":true') ? (JSON.parse(lastLine) as ExportTrailer) : null;
+}
+
+/** Returns why an export has failed after it began, if the file says so. */
+async function readProblem(file: Blob): Promise<ErrorInfo | null> {
+  const line = /\n(\{"problem":.*)\n/.exec(await file.slice(-MAX_TAIL_BYTES).text())?.[1];
+  return line ? (JSON.parse(line) as { problem: ErrorInfo }).problem : null;
 }

@@ -9,6 +9,7 @@ import { Dialog } from "../../ui/dialog";
 import { closeButton, note, pathHeading } from "../../ui/form";
 import { checkbox, type Choice, radioGroup } from "../../ui/form_fields";
 import { icon } from "../../ui/icons";
+import { renderListRefusal } from "../../ui/list_all_dialog";
 import { HiddenAclCheck, SubtreeCounter } from "../../ui/subtree";
 import { MAX_ZIP_ZNODES, OMITTED_FILE } from "./export_file";
 import "./jobs.css";
@@ -36,6 +37,7 @@ export class ExportDialog extends Dialog {
 
   @state() private format: ExportFormat = "ndjson";
   @state() private includesAcls = true;
+  @state() private listsAll = false;
   private readonly subtrees: readonly ExportedSubtree[];
 
   constructor(paths: readonly string[]) {
@@ -66,9 +68,16 @@ export class ExportDialog extends Dialog {
       <ul class="exports">
         ${subtrees.map((subtree) => this.renderSubtree(subtree))}
       </ul>
-      ${this.renderConsistencyNote()}
+      ${this.renderListAll()} ${this.renderConsistencyNote()}
       <div class="button-row">${closeButton(this.close)}</div>
     </div>`;
+  }
+
+  /** A subtree that was not counted to its end may have a long list, even if the count has not reached it. */
+  private renderListAll(): unknown {
+    if (this.format === "zip" || !this.subtrees.some(({ counter }) => counter.total?.is_lower_bound)) return nothing;
+    const description = "Without this, the export fails at such a parent. Each 100,000 need about 30 MB of free heap.";
+    return checkbox("List more than 100,000 children", description, this.listsAll, (value) => (this.listsAll = value));
   }
 
   private renderConsistencyNote(): unknown {
@@ -86,16 +95,17 @@ export class ExportDialog extends Dialog {
     const isZip = this.format === "zip";
     const url = isZip
       ? withQuery("/api/download", { path })
-      : withQuery("/api/export", { path, acl: this.includesAcls });
+      : withQuery("/api/export", { path, acl: this.includesAcls, list_all: this.listsAll || undefined });
     const zipError = isZip ? this.getZipError(counter) : "";
+    const refusal = isZip ? null : counter.get(path)?.long_list;
     const link = html`<a class="btn-main" href=${clusterUrl(url)} download>${icon("i-export")}Download</a>`;
     return html`<li>
       <div>
         ${renderZnodePath(path)} ${counter.render()}
         ${isZip || !this.includesAcls ? nothing : hiddenAcls.renderForExport()}
-        ${zipError ? note("problem", zipError) : nothing}
+        ${zipError ? note("problem", zipError) : nothing} ${refusal ? renderListRefusal(refusal) : nothing}
       </div>
-      ${zipError ? nothing : link}
+      ${zipError || (refusal && !this.listsAll) ? nothing : link}
     </li>`;
   }
 

@@ -2,6 +2,7 @@ import type { ApiClient, ApiPath, Outcome, RequestOf } from "../../api/client";
 import type { Job, JobResponse, Plan } from "../../api/endpoints";
 import type { ErrorInfo } from "../../live/protocol";
 import type { DialogManager } from "../../ui/dialog_manager";
+import { askToListAll, MANY_CHILDREN } from "../../ui/list_all_dialog";
 import { Observable } from "../../ui/observable";
 import type { PermissionStore } from "../../ui/permission_store";
 import type { ToastQueue } from "../../ui/toasts";
@@ -34,6 +35,10 @@ export class JobService extends Observable {
   /** The files that this page has uploaded, by job ID. The backend does not keep them. */
   readonly uploads = new Map<string, File>();
   private readonly endListeners = new Map<string, (job: Job) => void>();
+  /** For each running dry run or diff, starts it again with the consent to list any number of children. */
+  private readonly restarts = new Map<string, () => Promise<Outcome<JobResponse>>>();
+  /** The IDs of the jobs that were started that way, by the ID of the refused job. Dialogs keep using the latter. */
+  private readonly successors = new Map<string, string>();
   private pollTimer: ReturnType<typeof setTimeout> | undefined;
   private startedJobCount = 0;
 
@@ -41,7 +46,7 @@ export class JobService extends Observable {
     private readonly api: ApiClient,
     private readonly toasts: ToastQueue,
     private readonly permissions: PermissionStore,
-    dialogs: DialogManager,
+    private readonly dialogs: DialogManager,
   ) {
     super();
     permissions.subscribe(() => (permissions.paths.canDoMoreThanRead ? void this.refresh() : this.reset()));
@@ -55,7 +60,8 @@ export class JobService extends Observable {
   }
 
   find(id: string): Job | null {
-    return this.all.find((job) => job.id === id) ?? null;
+    const currentId = this.successors.get(id) ?? id;
+    return this.all.find((job) => job.id === currentId) ?? null;
   }
 
   setTrayOpen(isOpen: boolean): void {
@@ -68,6 +74,7 @@ export class JobService extends Observable {
     if (outcome.ok) {
       const { job } = outcome.value;
       this.startedJobCount += 1;
+      if (!job.parameters["dry_run_id"]) this.restarts.set(job.id, () => this.start(path, withListAll(request)));
       const others = this.all
         .filter(({ id }) => id !== job.id)
         .map((other) => (other.id === job.parameters["dry_run_id"] ? withoutPlan(other) : other));
@@ -110,7 +117,7 @@ export class JobService extends Observable {
   waitFor(id: string): Promise<Job> {
     const job = this.find(id);
     if (job && job.state !== "running") return Promise.resolve(job);
-    return new Promise((resolve) => this.endListeners.set(id, resolve));
+    return new Promise((resolve) => this.endListeners.set(job?.id ?? id, resolve));
   }
 
   /**
@@ -120,12 +127,14 @@ export class JobService extends Observable {
   onEnd(id: string, listener: (job: Job) => void): () => void {
     if (!this.endListeners.has(id)) this.endListeners.set(id, listener);
     return () => {
-      if (this.endListeners.get(id) === listener) this.endListeners.delete(id);
+      const currentId = this.successors.get(id) ?? id;
+      if (this.endListeners.get(currentId) === listener) this.endListeners.delete(currentId);
     };
   }
 
   async cancel(id: string): Promise<Outcome> {
-    const outcome = await this.api.request("POST", "/api/jobs/{id}/cancel", { params: { id } });
+    const params = { id: this.successors.get(id) ?? id };
+    const outcome = await this.api.request("POST", "/api/jobs/{id}/cancel", { params });
     await this.refresh();
     return outcome;
   }
@@ -180,15 +189,43 @@ export class JobService extends Observable {
   private reportEnd(job: Job): void {
     const listener = this.endListeners.get(job.id);
     this.endListeners.delete(job.id);
+    const restart = this.restarts.get(job.id);
+    this.restarts.delete(job.id);
+    if (listener && restart && job.problem?.code === MANY_CHILDREN && this.dialogs.current)
+      return void this.offerRestart(job, job.problem, restart, listener);
     if (listener) return listener(job);
     const tone = job.state === "done" || job.state === "unknown" ? job.state : "problem";
     this.toasts.add(tone, `${jobTitle(job)}: ${job.state}.`, job.message);
+  }
+
+  /** Asks for the consent that a job lacked. With it, a new job takes the place of the refused one. */
+  private async offerRestart(
+    refused: Job,
+    refusal: ErrorInfo,
+    restart: () => Promise<Outcome<JobResponse>>,
+    listener: (job: Job) => void,
+  ): Promise<void> {
+    const outcome = (await askToListAll(this.dialogs, refusal)) ? await restart() : null;
+    if (!outcome?.ok) return listener({ ...refused, problem: outcome?.error ?? refusal });
+    const { id } = outcome.value.job;
+    this.successors.set(refused.id, id);
+    this.endListeners.set(id, listener);
+    const file = this.uploads.get(refused.id);
+    if (file) this.uploads.set(id, file);
+    this.notify();
   }
 
   private schedulePoll(delayMs: number): void {
     clearTimeout(this.pollTimer);
     if (this.running.length) this.pollTimer = setTimeout(() => void this.refresh(), delayMs);
   }
+}
+
+/** The parameters of an upload are in its query. */
+function withListAll<Request>(request: Request): Request {
+  const parts = request as { query?: object; body?: object };
+  const name = parts.body instanceof Blob ? "query" : "body";
+  return { ...request, [name]: { ...parts[name], list_all: true } };
 }
 
 /** A plan can be applied only once. */

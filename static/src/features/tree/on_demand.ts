@@ -1,13 +1,11 @@
-// What the tree adds in on-demand mode: a notice with the age of its data, and a question before a very long list.
-import { html, nothing, type TemplateResult } from "lit";
+// What the tree adds in on-demand mode: a notice with the age of its data.
+import { html, nothing } from "lit";
 import { customElement } from "lit/decorators.js";
-import { formatCount } from "../../format/numbers";
 import { formatAge } from "../../format/times";
 import { isConnected } from "../../live/staleness";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
-import { Dialog } from "../../ui/dialog";
-import { closeButton, note, pathHeading, errorNote } from "../../ui/form";
+import { note, errorNote } from "../../ui/form";
 
 /** Lists are normally reread every 3 s. */
 const OUTDATED_AFTER_MS = 15_000;
@@ -36,34 +34,5 @@ export class OnDemandNotice extends AppComponent {
     return html`<div class="on-demand-notice">
       ${note(ageMs > OUTDATED_AFTER_MS ? "unknown" : "plain", text)} ${errorNote(error)}
     </div>`;
-  }
-}
-
-@customElement("zs-list-all-dialog")
-export class ListAllDialog extends Dialog {
-  readonly kind = "list-all";
-
-  constructor(
-    private readonly path: string,
-    private readonly childCount: number,
-    private readonly onConfirm: () => void,
-  ) {
-    super();
-  }
-
-  protected override render(): TemplateResult {
-    const confirm = (): void => {
-      this.close();
-      this.onConfirm();
-    };
-    return html`${pathHeading(`List ${formatCount(this.childCount)} children of`, this.path, "?")}
-      <p>
-        ZooKeeper sends all their names in one response, which takes memory on the server and can delay its other
-        clients. The list is read once, and does not update.
-      </p>
-      <div class="button-row">
-        ${closeButton(this.close, "Cancel")}
-        <button type="button" class="btn-main" @click=${confirm}>List children</button>
-      </div>`;
   }
 }

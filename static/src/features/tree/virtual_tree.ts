@@ -11,7 +11,7 @@ import { styles } from "../../ui/styles_directive";
 import type { ChildList } from "./child_list";
 import type { ChildQuery } from "./child_page_cache";
 import type { TreeLayout } from "./layout";
-import { ListAllDialog } from "./on_demand";
+import { askToListAll } from "../../ui/list_all_dialog";
 import { PathFinder } from "./path_finder";
 import { RowContextBuilder } from "./row_context";
 import { MAX_INDENT_LEVEL, type RowContext } from "./row_element";
@@ -282,7 +282,7 @@ export class VirtualTree implements RenderableTree {
       topPx: lineNumber * ROW_HEIGHT_PX + this.viewport.shift,
       orders: this.model.orders,
       withheldCount: this.model.cache.lists.get(parent)?.withheldCount ?? 0,
-      onListAll: () => this.listAll(parent),
+      onListAll: () => void this.listAll(parent),
       onOrderChange: (order) => this.setChildQuery(parent, { order }),
       onFilterInput: (filter) => {
         clearTimeout(this.filterTimer);
@@ -291,11 +291,12 @@ export class VirtualTree implements RenderableTree {
     });
 
   /** Reads a very long list of children. The first time, it asks the user. */
-  private listAll(path: string): void {
-    const request = (): void => this.setChildQuery(path, { requestedAt: Date.now() });
-    const count = this.model.cache.lists.get(path)?.withheldCount;
-    if (count) this.services.dialogs.open(new ListAllDialog(path, count, request));
-    else request();
+  private async listAll(path: string): Promise<void> {
+    const list = this.model.cache.lists.get(path);
+    const refusal = list?.withheldCount ? list.error : null;
+    const detail = "The list is read once, and does not update.";
+    if (!refusal || (await askToListAll(this.services.dialogs, refusal, detail)))
+      this.setChildQuery(path, { requestedAt: Date.now() });
   }
 
   /** Scrolls to a znode that was selected outside the tree. */

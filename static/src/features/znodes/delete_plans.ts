@@ -87,7 +87,8 @@ export class DeletePlans {
   /** Renders the requested dry runs. The host must observe the job service. */
   private renderProgress(): unknown {
     if (!this.isRequested) return nothing;
-    const running = this.host.services.jobs.running.filter(({ id }) => this.runningIds.has(id));
+    const { jobs } = this.host.services;
+    const running = jobs.running.filter((job) => [...this.runningIds].some((id) => jobs.find(id) === job));
     return running.map((job) => html`${renderJobProgress(job)} ${renderJobStatus(job)}`);
   }
 

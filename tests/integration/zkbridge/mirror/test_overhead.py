@@ -20,6 +20,9 @@ pytestmark = pytest.mark.ensemble
 WRITES_PER_SECOND = 1_000
 DURATION_SECONDS = 3.0
 
+# A batch of up to 64 small znodes: two requests for its sample, and two for the rest.
+REQUESTS_PER_BATCH = 4
+
 
 def count_watches(ensemble: RunningEnsemble) -> int:
     """Return the number of persistent watches.
@@ -73,8 +76,8 @@ async def test_mirror_uses_one_watch_and_batches_reads_under_load(ensemble: Runn
             packets = count_received_packets(ensemble, harness) - packets_before
             reported_requests = harness.mirror.overhead.requests - requests_before
             assert packets < write_count
-            # Allow one MultiRead per batch interval and one self-check per second. The rest of the limit is for pings.
-            assert packets <= elapsed_seconds * (1 / MIN_BATCH_INTERVAL_SECONDS + 2) + 3
+            # Allow one batch per interval and one self-check per second. The rest of the limit is for pings.
+            assert packets <= elapsed_seconds * (REQUESTS_PER_BATCH * (1 / MIN_BATCH_INTERVAL_SECONDS + 1) + 1) + 3
             assert abs(reported_requests - packets) <= 3
             assert await asyncio.to_thread(count_watches, ensemble) == 1
             await harness.wait_until_equal(client)
@@ -89,4 +92,4 @@ async def test_idle_mirror_sends_few_requests(ensemble: RunningEnsemble) -> None
             started_at = time.monotonic()
             await asyncio.sleep(3)
             packets = count_received_packets(ensemble, harness) - before
-            assert packets <= 2 * (time.monotonic() - started_at + 1)
+            assert packets <= REQUESTS_PER_BATCH * (time.monotonic() - started_at + 1)

@@ -19,7 +19,7 @@ from zkbridge.features.health.zooscope import DISCONNECTED
 from zkbridge.mirror import waits
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.znode import Znode
-from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.runtime.connection import ConnectionConfig
 
 pytestmark = pytest.mark.ensemble
@@ -80,6 +80,24 @@ async def test_wait_after_a_backlog_works_like_an_outage(
 
         await until(lambda: list_findings(bridge, "app"))
         assert bridge.features.ensemble.data_loss.current is not None
+
+
+@pytest.mark.usefixtures("client")
+@pytest.mark.parametrize(("earlier_code", "code"), [("no-quorum", "reloading"), ("moved-backwards", "moved-backwards")])
+async def test_reload_shows_what_is_true_and_still_counts_as_a_disconnection(
+    ensemble: RunningEnsemble, earlier_code: str, code: str
+) -> None:
+    async with running_bridge(ensemble.hosts) as bridge:
+        connection, context = bridge.services.connection, bridge.features.context
+        with mock.patch.object(connection.read_budget, "start"):
+            connection.session.drop_connection("the test has dropped it", retry_delay_seconds=1)
+            await until(lambda: context.session.error)
+            connection.session.set_error(ErrorInfo(earlier_code, "An earlier attempt has failed."))
+            status = await bridge.watch("status", lambda value: value["epoch"] == 2)
+            assert (status["state"], status["problem"]["code"]) == ("stale", code)
+            await until(
+                lambda: any(status["problem"]["message"] in text for text in list_findings(bridge, DISCONNECTED.id))
+            )
 
 
 async def test_sender_leaves_the_election_during_a_long_reload(ensemble: RunningEnsemble, client: KazooClient) -> None:

@@ -96,6 +96,18 @@ async def test_job_completes_and_is_audited(operator: SignedInUser, hub: FakeTre
     assert (entry.action, entry.result) == (kind, "ok")
 
 
+@pytest.mark.parametrize("list_all", [False, True])
+@pytest.mark.parametrize("kind", JOBS)
+async def test_consent_of_a_dry_run_covers_applying_it(
+    operator: SignedInUser, hub: FakeTree, kind: str, list_all: bool
+) -> None:
+    url, body = JOBS[kind]
+    dry_run = await run_job(operator, url, body | {"dry_run": True, "list_all": list_all})
+    job = await run_job(operator, url, body | {"dry_run_id": dry_run["id"]})
+    assert (job["state"], job["parameters"].get("list_all", False)) == ("done", list_all)
+    assert {params.get("list_all", False) for _, params, _ in hub.calls if params.get("is_job")} == {list_all}
+
+
 @pytest.mark.parametrize("kind", JOBS)
 async def test_jobs_require_permission(viewer: SignedInUser, anonymous: Browser, hub: FakeTree, kind: str) -> None:
     url, body = JOBS[kind]

@@ -186,6 +186,13 @@ def test_change_is_not_stored_if_zooscope_could_not_start_with_it(store: Connect
     assert {path: path.read_text() for path in store.file.parent.iterdir()} == files
 
 
+def test_variable_raises_the_limit_of_children_without_being_stored(store: ConnectionStore) -> None:
+    store = ConnectionStore(store.file.parent, {"ZOOSCOPE_MIRROR_MAX_CHILDREN": "500000"})
+    clusters = store.apply(AddConnection(Connection("b", "B", "zk2")))
+    assert [cluster.mirror_max_children for cluster in clusters] == [500_000] * 2
+    assert "mirror_max_children" not in store.file.read_text()
+
+
 def test_notification_variables_apply_and_the_heartbeat_only_to_a_single_cluster(store: ConnectionStore) -> None:
     names = ("WEBHOOK_URL", "HEARTBEAT_URL", "NOTIFICATIONS_URLS_FILE", "DIGEST", "TLS_CA")
     store = ConnectionStore(store.file.parent, {f"ZOOSCOPE_{name}": "value" for name in names})

@@ -518,7 +518,7 @@ async def test_tree_is_not_replaced_if_server_zxid_moved_backwards() -> None:
     session.reply()
     assert tree.zxid == 9
     assert tree.session_generation == 1
-    assert statuses[-1].error is None, "a server that lags is no evidence of data loss"
+    assert statuses[-1].error.code == "reloading", "a server that lags is no evidence of data loss"
 
 
 async def test_tree_is_replaced_with_older_state_after_data_loss_is_accepted() -> None:

@@ -14,6 +14,7 @@ from zkbridge.mirror.memory import MIN_ZNODE_BYTES
 from zkbridge.mirror.mirror import Mirror
 from zkbridge.mirror.policy import MirrorPolicy, State
 from zkbridge.mirror.tree import Tree
+from zkbridge.model.long_lists import LongList
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.base import ErrorInfo
 
@@ -174,3 +175,21 @@ async def test_mirror_returns_a_minute_after_a_short_burst(monkeypatch: pytest.M
     await poll_until("live", 1)
     task.cancel()
     assert {path for path, _ in tree.walk()} == session.states.keys()
+
+
+@pytest.mark.parametrize(("lost_server", "limit"), [("", 300_000), ("zk1:2181", 100_000)])
+def test_mirror_returns_once_the_stat_of_the_parent_fits(lost_server: str, limit: int) -> None:
+    harness = Harness()
+    policy = harness.policy
+    policy.max_children = 300_000
+    policy.on_list_refused(LongList("/leak", limit + 5), lost_server)
+    policy.on_connected()
+    assert (harness.poll(1, 9), policy.parent_to_poll, harness.stop_count) == (False, None, 1)
+    for count in (limit + 1, limit):
+        assert not harness.poll(1, 10)
+        policy.on_child_count("/leak", count)
+    assert policy.long_list == ("/leak", limit + 1)
+    policy.on_job_step()
+    harness.assert_delay(1, 10)
+    policy.on_tree_published()
+    assert (policy.reason, policy.long_list) == (None, None)

@@ -8,6 +8,7 @@ from hypothesis import strategies as st
 
 from tests.support.fake_session import AnsweringSession
 from zkbridge.mirror import walk as walk_module
+from zkbridge.mirror.policy import MirrorPolicy
 from zkbridge.mirror.reader import PipelinedReader
 from zkbridge.mirror.tree import Tree
 from zkbridge.mirror.walk import Walk
@@ -18,8 +19,9 @@ from zkbridge.zookeeper.errors import NO_NODE
 
 def run_walk(walk: Walk, session: AnsweringSession) -> Tree:
     tree = Tree()
-    reader = PipelinedReader(session, ReadBudget(), lambda error: not error, 64, tree)
-    reader.run_walk(walk, lambda size_bytes: None, lambda: tree.replace(walk.fresh_tree, 1, 1))
+    policy = MirrorPolicy(lambda: 0, 10**9, lambda: None)
+    reader = PipelinedReader(session, ReadBudget(), lambda error: not error, 64, tree, policy)
+    reader.run_walk(walk, lambda: None, lambda: tree.replace(walk.fresh_tree, 1, 1))
     return tree
 
 

@@ -8,9 +8,10 @@ from collections.abc import Sequence
 import pytest
 
 from tests.support.fake_session import AnsweringSession, FakeSession, build_states
+from zkbridge.model.long_lists import LongList, LongListError
 from zkbridge.model.znode import length_of
 from zkbridge.zookeeper import bulk_read
-from zkbridge.zookeeper.bulk_read import CAUTION_SECONDS, BulkRead, BulkReader, ReadBudget, Share, Subject
+from zkbridge.zookeeper.bulk_read import BulkRead, BulkReader, ReadBudget, Share, Subject
 from zkbridge.zookeeper.errors import CONNECTION_LOSS, NO_AUTH, NO_NODE
 
 MB = 1_000_000
@@ -28,12 +29,12 @@ class Link(FakeSession):
 
     round_trip_seconds = 0.1
 
-    def __init__(self, sizes: Sequence[int], name: str = "n") -> None:
+    def __init__(self, sizes: Sequence[int], name: str = "n", max_value_bytes: int = 0) -> None:
         super().__init__(is_connected=True)
         self.paths = [f"/{name}{number}" for number in range(len(sizes))]
         self.states = build_states(dict(zip(self.paths, sizes, strict=True)))
         self.now_seconds = 0.0
-        self.budget = ReadBudget(lambda: self.now_seconds)
+        self.budget = ReadBudget(lambda: self.now_seconds, max_value_bytes=max_value_bytes)
         self.outcomes: list[int] = []
 
     def start(
@@ -135,18 +136,61 @@ def test_disconnection_fails_waiting_reads_and_frees_the_budget() -> None:
     assert link.outcomes[20:] == [0]
 
 
-def test_interrupted_work_is_finished_cautiously_however_late_it_resumes() -> None:
-    link = Link([10] * 200)
+def test_read_after_an_interruption_is_as_fast_as_any() -> None:
+    link = Link([50] * 10_000)
     link.start()
     link.break_connection()
-    link.now_seconds += 10 * CAUTION_SECONDS
-    for subject, expected in ((Subject.VALUE, 16), (Subject.CHILDREN, 1), (Subject.VALUE, 16)):
-        link.start(subject=subject)
-        assert link.drain() == expected
-        link.now_seconds += CAUTION_SECONDS - 1
-    link.now_seconds += 2
     link.start()
-    assert link.drain() > 16
+    link.reply(40)
+    assert link.outcomes == [CONNECTION_LOSS, 0]
+
+
+@pytest.mark.parametrize("old_bytes", [0, 10])
+def test_first_requests_do_not_trust_old_sizes(old_bytes: int) -> None:
+    link = Link([MB] * 150)
+    link.start(Share.RESERVED, [old_bytes] * 150)
+    while link.sent:
+        assert max(link.list_reply_bytes()) <= 4 * MB
+        link.reply(1)
+
+
+def test_load_starts_with_one_value_and_grows_slowly_if_values_may_be_huge() -> None:
+    link = Link([10] * 3_000, max_value_bytes=50 * MB)
+    read = link.start()
+    assert [len(request.data) for request, _ in link.sent] == [1]
+    while link.sent:
+        answered_count = len(read.results) - read.results.count(None)
+        assert all(len(request.data) <= max(1, answered_count / 4) for request, _ in link.sent)
+        link.reply(1)
+    assert link.outcomes == [0]
+
+
+@pytest.mark.parametrize(("share", "max_value_bytes"), [(Share.RESERVED, 50 * MB), (Share.COMMON, 4 * MB)])
+def test_batches_of_events_and_ordinary_limits_keep_their_growth(share: Share, max_value_bytes: int) -> None:
+    link = Link([10] * 1_000, max_value_bytes=max_value_bytes)
+    link.start(share)
+    link.reply(20)
+    assert link.outcomes == [0]
+
+
+@pytest.mark.parametrize(("max_children", "count"), [(None, 100_001), (200_000, 200_001), (1_000, 1_001)])
+def test_long_list_needs_consent(max_children: int | None, count: int) -> None:
+    BulkRead(Subject.CHILDREN, ["/wide"], [count - 1], max_children=max_children)
+    with pytest.raises(LongListError) as raised:
+        BulkRead(Subject.CHILDREN, ["/small", "/wide"], [1, count], max_children=max_children)
+    assert raised.value.long_list == ("/wide", count)
+
+
+@pytest.mark.parametrize(("reply_count", "expected"), [(0, []), (1, [("/n1", 100_001)]), (2, [])])
+def test_long_list_is_reported_as_lost_only_while_it_is_awaited(reply_count: int, expected: list[LongList]) -> None:
+    link = Link([0] * 3)
+    lost: list[LongList] = []
+    link.budget.lost_list_observers.append(lambda long_list, server: lost.append(long_list))
+    read = BulkRead(Subject.CHILDREN, link.paths, [100_000, 100_001, 100_000], max_children=MB)
+    link.budget.start(read, link, Share.COMMON, link.outcomes.append)
+    link.reply(reply_count)
+    link.break_connection()
+    assert lost == expected
 
 
 @pytest.mark.parametrize(("size_bytes", "is_suspected"), [(10, False), (MB, True)])

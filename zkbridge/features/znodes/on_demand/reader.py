@@ -11,6 +11,7 @@ from itertools import islice
 from typing import Any
 
 from zkbridge.features.znodes.subtree_order import SORT_RUN_SIZE
+from zkbridge.model import long_lists
 from zkbridge.model.znode import Znode, unpack
 from zkbridge.protocol.base import CommandError, Path
 from zkbridge.runtime.connection import Connection
@@ -26,8 +27,6 @@ from zkbridge.zookeeper.temporary_session import connect_temporarily
 VIEWER_READS_PER_SECOND = 2_000
 JOB_READS_PER_SECOND = 25_000
 
-# ZooKeeper cannot page children. A longer list is read only with the user's consent, and on a separate session.
-MANY_CHILDREN = 100_000
 # This many names take about 400 MB.
 MAX_LISTED_CHILDREN = 5_000_000
 
@@ -36,6 +35,8 @@ MAX_FAILED_LISTINGS = 1_000
 # The longest that servers grant by default. A server may then be silent for two thirds of it while it builds a reply.
 SEPARATE_SESSION_TIMEOUT_SECONDS = 40.0
 REPLY_TIMEOUT_SECONDS = 30.0
+
+LOST_LIST_HINT = "Look for an OutOfMemoryError in that server's log, and raise the heap before you try again."
 
 
 class Reader:
@@ -72,14 +73,15 @@ class Reader:
         denied = Znode(is_unreadable=True)
         return [unpack(stat) if isinstance(stat, bytes) else denied if stat == NO_AUTH else None for stat in results]
 
-    async def list_children(self, counts: dict[Path, int]) -> dict[Path, list[str] | None]:
+    async def list_children(self, counts: dict[Path, int], *, list_all: bool = False) -> dict[Path, list[str] | None]:
         """Return the sorted names under each path, or None if its ACL forbids that.
 
         Args:
             counts: The number of children of each znode, from its Stat.
+            list_all: Whether the user has consented to long lists. Those are read on a separate session.
         """
         failed = set(self._failed_listings)
-        short = [path for path, count in counts.items() if count <= MANY_CHILDREN and hash(path) not in failed]
+        short = [path for path, count in counts.items() if not long_lists.is_long(count) and hash(path) not in failed]
         results = {}
         if short:
             self.client.require_connection(reading=True)
@@ -91,23 +93,28 @@ class Reader:
                 if error.info.code != "too-large":
                     raise
         if remaining := {path: count for path, count in counts.items() if path not in results}:
-            results |= await self._list_separately(remaining)
+            results |= await self._list_separately(remaining, MAX_LISTED_CHILDREN if list_all else None)
         listings: dict[Path, list[str] | None] = {}
         for path, result in results.items():
             names = [] if isinstance(result, int) else result
             listings[path] = None if result == NO_AUTH else await sort_names(names)
         return listings
 
-    async def _list_separately(self, counts: dict[Path, int]) -> dict[Path, Any]:
+    async def _list_separately(self, counts: dict[Path, int], max_children: int | None) -> dict[Path, Any]:
+        reads = {}
         for path, count in counts.items():
             if count > MAX_LISTED_CHILDREN:
                 raise cannot_list_error(path, count, f"The limit is {MAX_LISTED_CHILDREN:,}.")
+            reads[path] = BulkRead(Subject.CHILDREN, [path], [count], max_children=max_children)
         results = {}
         async with self.open_separate_session() as client:
             for path, count in counts.items():
                 try:
-                    (results[path],) = await client.bulk.read(BulkRead(Subject.CHILDREN, [path], [count]))
-                except CommandError as error:
+                    (results[path],) = await client.bulk.read(reads[path])
+                except CommandError as error:  # A job does not retry this code, so no other server gets the request.
+                    if error.info.code == "not-live" and (long_list := reads[path].find_awaited_long_list()):
+                        loss = long_lists.explain_loss(client.session.server)
+                        raise CommandError("too-large", f"{long_list.describe()} {loss}", LOST_LIST_HINT) from None
                     raise cannot_list_error(path, count, error.info.message) from None
                 if hash(path) in self._failed_listings:
                     self._failed_listings.remove(hash(path))
@@ -168,14 +175,6 @@ async def sort_names(names: list[str], key: Callable[[str], Any] | None = None) 
         result += islice(merged, SORT_RUN_SIZE)
         await asyncio.sleep(0)
     return result
-
-
-def many_children_error(path: Path, count: int) -> CommandError:
-    return CommandError(
-        "many-children",
-        f"{shorten_path(path)} has {count:,} children. ZooKeeper sends them in one reply, which can slow the server.",
-        "Confirm that you want to list them (--list-all on the command line).",
-    )
 
 
 def cannot_list_error(path: Path, count: int, reason: str) -> CommandError:

@@ -9,7 +9,6 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from zkbridge.features.znodes.on_demand import reader as reading
 from zkbridge.features.znodes.on_demand.reader import Reader
 from zkbridge.features.znodes.on_demand.walk import StreamingWalk, WalkEntry, count_levels
 from zkbridge.features.znodes.subtree_reader import (
@@ -21,6 +20,7 @@ from zkbridge.features.znodes.subtree_reader import (
 )
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import PathFilter
+from zkbridge.model.long_lists import is_long
 from zkbridge.model.observations import format_hex
 from zkbridge.model.znode import unpack
 from zkbridge.protocol import calls
@@ -75,18 +75,21 @@ class OnDemandSubtrees(PageReader):
         unreadable_count = unlisted_count = 0
         loop = asyncio.get_running_loop()
         deadline = loop.time() + MAX_COUNT_SECONDS
-        while not walk.is_done and walk.discovered_count <= reading.MANY_CHILDREN and loop.time() < deadline:
+        while not walk.is_done and not is_long(walk.discovered_count) and loop.time() < deadline:
             for path, packed, is_unreadable in await walk.step():
                 totals.add(packed, count_levels(root, path))
                 unreadable_count += is_unreadable
                 unlisted_count += unpack(packed).num_children if is_unreadable else 0
         result = totals.to_count(root, unreadable_count, unlisted_count, zxid)
-        return result if walk.is_done else replace(result, znodes=walk.discovered_count, is_lower_bound=True)
+        if walk.is_done:
+            return result
+        refusal = walk.long_list.ask_for_consent() if walk.long_list else None
+        return replace(result, znodes=walk.discovered_count, is_lower_bound=True, long_list=refusal)
 
     async def page(self, request: ReadSubtreePage) -> SubtreePage:
         validate_page_request(request)
         self._client.require_connection(reading=True)
-        if request.list_all:
+        if request.is_job:
             self._on_job_step()
         if paused := self._take_paused(request):
             walk, unsent, _ = paused
@@ -94,7 +97,7 @@ class OnDemandSubtrees(PageReader):
             await self._reader.sync()
             walk, unsent = self._start_walk(request), deque()
         zxid = format_hex(self._client.session.zxid)
-        items = await _fill_page(self._fit_to_budget(request), walk, unsent)
+        items = await _fill_page(request, walk, unsent)
         count = await self._read_page_acls(items, request)
         cursor = items[count - 1].path if count < len(items) or unsent else ""
         if cursor and count == len(items):

@@ -10,9 +10,9 @@ import asyncio
 import math
 import time
 
-from zkbridge.features.znodes.on_demand import reader as reading
 from zkbridge.features.znodes.on_demand.reader import Reader, send
 from zkbridge.model.hidden import PathFilter
+from zkbridge.model.long_lists import is_long
 from zkbridge.model.znode import join
 from zkbridge.protocol.base import CommandError, Path
 from zkbridge.protocol.prefixes import covers
@@ -124,7 +124,7 @@ class _Descent:
 
     async def _find_parents(self, path: Path, child_count: int) -> tuple[dict[Path, int], bool]:
         """Return the child count of each child that has children, and whether all children were examined."""
-        if child_count > reading.MANY_CHILDREN or not self._has_time:
+        if is_long(child_count) or not self._has_time:
             return {}, False
         (names,) = await self._client.bulk.read(BulkRead(Subject.CHILDREN, [path], [child_count]))
         if isinstance(names, int):

@@ -20,6 +20,7 @@ from zkbridge.features.znodes.subtree_order import SORT_RUN_SIZE
 from zkbridge.features.znodes.znode_topic import MAX_PREVIEW_BYTES, build_znode
 from zkbridge.mirror.change_log import ChangeLog
 from zkbridge.mirror.tree import Tree
+from zkbridge.model.long_lists import LongList, is_long
 from zkbridge.model.visibility import ancestors
 from zkbridge.model.znode import Znode, join, unpack
 from zkbridge.protocol import znodes as messages
@@ -122,9 +123,9 @@ class View:
         if consents <= self._used_consents:
             if self._list_error is not None and self._list_error.code == "too-large" and count:
                 return
-            if count > reading.MANY_CHILDREN:
+            if is_long(count):
                 if not consents or self._listed_at is None:
-                    self._set_names([], None, reading.many_children_error(path, count).info)
+                    self._set_names([], None, LongList(path, count).ask_for_consent())
                 return
         if version == self._list_version and self._listed_at is not None:
             self._listed_at = now_ms
@@ -132,7 +133,7 @@ class View:
             self._set_names([], None, reading.cannot_list_error(path, count, "Close other long lists first.").info)
         else:
             try:
-                listings = await self._reader.list_children({path: count} if count else {})
+                listings = await self._reader.list_children({path: count} if count else {}, list_all=bool(consents))
                 self._set_names(listings.get(path) or [], now_ms)
                 self._list_version = version
             except CommandError as error:

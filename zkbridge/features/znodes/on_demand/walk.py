@@ -12,9 +12,9 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Literal, NamedTuple
 
-from zkbridge.features.znodes.on_demand import reader as reading
 from zkbridge.features.znodes.on_demand.reader import Reader
 from zkbridge.features.znodes.subtree_order import steps_between
+from zkbridge.model.long_lists import LongList, is_long
 from zkbridge.model.znode import LENGTH_AND_CHILD_COUNT, PackedZnode, join, name_of, pack, parent_of
 from zkbridge.protocol.base import CommandError, Path
 from zkbridge.zookeeper.bulk_read import Cursor
@@ -52,11 +52,12 @@ class StreamingWalk:
         after: Resume after this path, which need not exist.
         depth: Descend at most this many levels.
         preview_bytes: How much of each value to keep.
-        on_many_children: What to do at a znode with more than `MANY_CHILDREN` children.
+        on_many_children: What to do at a znode whose list of children is long (`zkbridge.model.long_lists`).
 
     Attributes:
         discovered_count: The number of znodes that have been read, or that a parent's Stat has announced.
         skipped_count: The number of znodes whose children were skipped.
+        long_list: The first long list that a Stat has announced.
         is_cursor_unreadable: Whether the children of ``after`` are omitted, because that znode is unreadable.
     """
 
@@ -73,6 +74,7 @@ class StreamingWalk:
     ) -> None:
         self.discovered_count = 1
         self.skipped_count = 0
+        self.long_list: LongList | None = None
         self.is_cursor_unreadable = False
         self._reader = reader
         self._root = root
@@ -140,14 +142,12 @@ class StreamingWalk:
         for part in front:
             if not isinstance(part, _Unlisted):
                 continue
-            if part.size <= reading.MANY_CHILDREN or self._on_many_children == "list":
-                counts[part.path] = part.size
-            elif self._on_many_children == "fail":
-                raise reading.many_children_error(part.path, part.size)
-            else:
+            if self._on_many_children == "skip" and is_long(part.size):
                 self.skipped_count += 1
                 self.discovered_count -= part.size
-        listings = await self._reader.list_children(counts)
+            else:
+                counts[part.path] = part.size
+        listings = await self._reader.list_children(counts, list_all=self._on_many_children == "list")
         return [
             self._select_names(part, listings.get(part.path, [])) if isinstance(part, _Unlisted) else part
             for part in front
@@ -215,6 +215,8 @@ class StreamingWalk:
             run.append((path, packed, False))
             if child_count and descends:
                 self.discovered_count += child_count
+                if self.long_list is None and is_long(child_count):
+                    self.long_list = LongList(path, child_count)
                 parts += (run, _Unlisted(path, child_count))
                 run = [run.pop()] if self._children_first else []
         parts.append(run)

@@ -26,6 +26,7 @@ from tests.support.trees import create_znodes, delete_subtree, generate_large_zn
 from zkbridge.features.znodes.on_demand import reader, subtrees, topics
 from zkbridge.features.znodes.on_demand.walk import StreamingWalk
 from zkbridge.mirror import policy
+from zkbridge.model import long_lists
 from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError
@@ -180,7 +181,7 @@ def test_aborted_search_stops_reading(make_ensemble: Factory) -> None:
 async def test_many_children_are_listed_once_for_each_consent(
     sent: list[Any], bridge: EmbeddedBridge, zk: KazooClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(reader, "MANY_CHILDREN", 20)
+    monkeypatch.setattr(long_lists, "MAX_CHILDREN", 20)
     create_znodes(zk, generate_wide_parent(30))
     assert (await bridge.watch("children?path=/wide", has_problem("many-children")))["unlisted"] == 30
     assert await get_error_code(bridge, "subtree.page", path="/wide") == "many-children"

@@ -12,6 +12,7 @@ import pytest
 from tests.support.fake_session import AnsweringSession
 from zkbridge.features.znodes.on_demand import reader
 from zkbridge.features.znodes.on_demand.walk import StreamingWalk
+from zkbridge.model import long_lists
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.status import Status
 from zkbridge.zookeeper.bulk_read import MAX_STEP_BYTES
@@ -103,7 +104,7 @@ async def test_walk_fails_instead_of_omitting_znodes_silently(code: str) -> None
 
 
 async def test_long_list_needs_consent(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(reader, "MANY_CHILDREN", 39)
+    monkeypatch.setattr(long_lists, "MAX_CHILDREN", 39)
     monkeypatch.setattr(reader.Reader, "open_separate_session", lambda self: nullcontext(self.client))
     with pytest.raises(CommandError) as raised:
         await finish(FakeEnsemble().walk())
