@@ -53,7 +53,9 @@ class MeasuredEnsemble(RunningEnsemble):
 
     bystander: KazooClient
 
-    def __init__(self, directory: Path, tree: Mapping[str, bytes], *, size: int = 3, heap_mb: int = 256) -> None:
+    def __init__(
+        self, directory: Path, tree: Mapping[str, bytes], *, size: int = 3, heap_mb: int = 256, java_options: str = ""
+    ) -> None:
         super().__init__(directory, size, heap_mb, **SETTINGS)
         self.tree = with_parents(tree)
         self.largest_value_bytes = max(map(len, tree.values()))
@@ -61,6 +63,7 @@ class MeasuredEnsemble(RunningEnsemble):
         client_port, self.admin_port = free_ports(2)
         self.addresses = {member.id: (f"127.78.0.{member.id}", client_port) for member in self.plan.members}
         self.linked_hosts = ",".join(f"{host}:{port}" for host, port in self.addresses.values())
+        self._java_options = java_options
         self._bystander_states: list[str] = []
         self._resources = contextlib.ExitStack()
 
@@ -80,8 +83,18 @@ class MeasuredEnsemble(RunningEnsemble):
         self.link.add_route(f"client-{server}", self.addresses[server], (HOST, ports.client))
         self.link.add_route("admin", (self.addresses[server][0], self.admin_port), (HOST, ports.admin))
         self.link.add_route("quorum", (HOST, ports.quorum), (QUORUM_HOST, ports.quorum))
-        options = f"-XX:+ExitOnOutOfMemoryError -Xms{self.plan.heap_mb}m -Djdk.net.hosts.file={home / 'hosts'}"
-        with patch.dict(os.environ, _JAVA_OPTIONS=options):
+        self._start_process(server)
+
+    def restart(self, server: str) -> None:
+        """Kill a server, and wait until it serves again."""
+        self.kill(server)
+        self._start_process(server)
+        self.wait_until_serving()
+
+    def _start_process(self, server: str) -> None:
+        hosts_file = self.home(server) / "hosts"
+        options = f"-XX:+ExitOnOutOfMemoryError -Xms{self.plan.heap_mb}m -Djdk.net.hosts.file={hosts_file}"
+        with patch.dict(os.environ, _JAVA_OPTIONS=f"{options} {self._java_options}"):
             super().launch(server)
 
     def stop(self) -> None:

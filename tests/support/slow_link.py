@@ -29,11 +29,16 @@ class _Direction:
 
 
 class SlowLink(ManagedService):
-    """TCP proxies that run in their own thread. The link is fast until a test sets its attributes."""
+    """TCP proxies that run in their own thread. The link is fast until a test sets its attributes.
+
+    Attributes:
+        request_count: The requests that sessions have sent through the routes of the kinds ``client-*``.
+    """
 
     def __init__(self) -> None:
         self.megabits_per_second = math.inf
         self.round_trip_seconds = 0.0
+        self.request_count = 0
         self._up, self._down = _Direction(), _Direction()
         self._listeners: dict[Address, asyncio.Server] = {}
         self._relays: set[asyncio.Task[None]] = set()
@@ -97,6 +102,7 @@ class SlowLink(ManagedService):
     ) -> None:
         in_transit = asyncio.Queue[tuple[float, bytes]](maxsize=64)
         clock = self._loop.time
+        unparsed, has_connected = bytearray(), False
 
         async def deliver() -> None:
             while (item := await in_transit.get())[1]:
@@ -112,6 +118,13 @@ class SlowLink(ManagedService):
             with contextlib.suppress(OSError):
                 while chunk := await reader.read(CHUNK_BYTES):
                     direction.bytes_by_kind[kind] += len(chunk)
+                    if direction is self._up and kind.startswith("client-"):
+                        unparsed += chunk
+                        # As a length, a four-letter word is too large to ever be complete.
+                        while len(unparsed) >= (end := 4 + int.from_bytes(unparsed[:4])):
+                            del unparsed[:end]
+                            self.request_count += has_connected
+                            has_connected = True
                     seconds = 8 * len(chunk) / (self.megabits_per_second * 1e6)
                     sent_at = direction.busy_until = max(direction.busy_until, clock()) + seconds
                     await in_transit.put((sent_at + self.round_trip_seconds / 2, chunk))

@@ -100,10 +100,7 @@ def test_changed_rule_fires_after_a_server_is_killed_during_a_load(tmp_path: Pat
     tree = {f"/tree/n{n}": b"x" * 1_000 for n in range(15_000)} | {"/watched": b"before"}
     receiver = Receiver()
     with MeasuredEnsemble(tmp_path, tree) as ensemble, serving(ensemble, ZOOSCOPE_WEBHOOK_URL=receiver.url) as zooscope:
-        response = zooscope.api.post(
-            "/api/alerts/rules", {"name": "watched", "rule": {"kind": "changed", "path": "/watched"}}
-        )
-        assert "watched" in str(zooscope.api.get("/api/alerts")), response
+        zooscope.add_rule("watched", kind="changed", path="/watched")
         with ensemble.unharmed_by("reload and kill"):
             # The rule needs an earlier state to compare with, so interrupt a reload instead of the first load.
             ensemble.link.megabits_per_second = 20

@@ -171,3 +171,39 @@ def test_small_values_grow_behind_a_slow_link(tmp_path: Path) -> None:
             zooscope.wait_until_recorded(max(tree), large)
             zooscope.wait_until_current()
             assert zooscope.cli.text("ls /tree").count(f"\t{len(large)}\t") == len(tree)
+
+
+def test_new_large_values_arrive_behind_a_slow_link(tmp_path: Path) -> None:
+    large = b"x" * 300_000
+    paths = [f"/new/n{n:02}" for n in range(70)]
+
+    def create_all() -> None:
+        for request in [ensemble.bystander.create_async(path, large) for path in paths]:
+            request.get()
+
+    with MeasuredEnsemble(tmp_path, {"/new": b""}, size=1) as ensemble:
+        ensemble.largest_value_bytes = len(large)
+        with ensemble.unharmed_by("control, new values without Zooscope"):
+            create_all()
+            for path in paths:
+                ensemble.bystander.delete(path)
+        ensemble.link.megabits_per_second, ensemble.link.round_trip_seconds = 10, 0.08
+        with serving(ensemble) as zooscope, ensemble.unharmed_by("new values"):
+            create_all()
+            zooscope.wait_until_recorded(paths[-1], large)
+            zooscope.wait_until_current()
+        assert ensemble.read_metric("zk_max_client_response_size") < 8 * len(large)
+
+
+@pytest.mark.parametrize("command", ["serve", "doctor"])
+def test_huge_values_are_read_one_at_a_time(command: str, tmp_path: Path) -> None:
+    value_bytes, option = 9_000_000, "--jute-maxbuffer=10000000"
+    tree = {f"/tree/n{n}": bytes(value_bytes) for n in range(6)}
+    with MeasuredEnsemble(tmp_path, tree, heap_mb=200, java_options="-Djute.maxbuffer=10000000") as ensemble:
+        ensemble.run_control()
+        if command == "doctor":
+            run_doctor(ensemble, option)
+        else:
+            with serving(ensemble, option) as zooscope:
+                assert zooscope.cli.paths("ls /tree") == list(tree)
+        assert ensemble.read_metric("zk_max_client_response_size") < 2 * value_bytes

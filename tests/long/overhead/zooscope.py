@@ -27,6 +27,10 @@ class Zooscope:
     def read_state(self) -> str:
         return str(self.api.get("/api/overview")["cluster"]["connection"])
 
+    def add_rule(self, name: str, **rule: object) -> None:
+        response = self.api.post("/api/alerts/rules", {"name": name, "rule": rule})
+        assert name in self.api.get("/api/alerts")["rules"], response
+
     def list_events(self, kind: str) -> list[str]:
         return [event["message"] for event in self.api.get("/api/events", kind=kind)["events"]]
 
@@ -73,9 +77,9 @@ def serving(ensemble: MeasuredEnsemble, *options: str, **environment: Any) -> It
         (directory / "zooscope.log").write_text(command.output)
 
 
-def run_doctor(ensemble: MeasuredEnsemble) -> None:
+def run_doctor(ensemble: MeasuredEnsemble, options: str = "") -> None:
     with ensemble.unharmed_by("doctor with both scans"):
-        line = f"doctor --zookeeper {ensemble.linked_hosts} --scan-acls --compare-replicas --format json"
+        line = f"doctor --zookeeper {ensemble.linked_hosts} --scan-acls --compare-replicas --format json {options}"
         result = Client(ensemble.plan.directory / "doctor").run(line)
         assert result.returncode in (0, 1), result  # A busy machine can cause real problems.
         report = json.loads(result.stdout)
