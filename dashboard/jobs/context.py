@@ -48,7 +48,8 @@ MAX_REQUEST_PATH_CHARACTERS = 400_000
 
 READ_RETRY_DELAY_SECONDS = 0.5
 # Reads are retried after these errors. A lost response ("unknown") is harmless for a read.
-_TRANSIENT_CODES = frozenset({"not-live", "no-quorum", "bridge-unavailable", "unknown"})
+_REJECTED_CODES = frozenset({"not-live", "no-quorum"})
+_TRANSIENT_CODES = _REJECTED_CODES | {"bridge-unavailable", "unknown"}
 
 
 class BridgeClient:
@@ -283,11 +284,13 @@ class BridgeClient:
         before_send: Callable[[], Awaitable[None]] | None = None,
     ) -> ResultT:
         deadline = asyncio.get_running_loop().time() + READ_RETRY_TIMEOUT_SECONDS
+        # A long list whose reply was lost may have killed a server.
+        retried_codes = _REJECTED_CODES if isinstance(params, ReadSubtreePage) and params.list_all else _TRANSIENT_CODES
         while True:
             try:
                 return await self._hub.call(command, params, before_send=before_send)
             except CallError as error:
-                if error.info.code not in _TRANSIENT_CODES or asyncio.get_running_loop().time() > deadline:
+                if error.info.code not in retried_codes or asyncio.get_running_loop().time() > deadline:
                     raise
             await asyncio.sleep(READ_RETRY_DELAY_SECONDS)
 

@@ -145,7 +145,6 @@ class Mirror:
         self.on_changes = on_changes
         self.on_session = on_session
         self.config: str | None = None  # The text of /zookeeper/config, once it has been read.
-        self.self_check = SelfCheck(tree, max_children)
         self.policy = MirrorPolicy(
             clock,
             choose_limit_bytes(memory_limit_mb),
@@ -153,6 +152,7 @@ class Mirror:
             on_demand=on_demand,
             max_children=max_children,
         )
+        self.self_check = SelfCheck(tree, self.policy.get_child_limit)
         self._session = session
         self._tree = tree
         self._log = changes
@@ -163,7 +163,7 @@ class Mirror:
         self._attempted_generation = 0  # The latest connection on which the watch was requested.
         self._watched_generation = 0  # The latest connection on which the tree may be read, because its watch is set.
         budget = budget or ReadBudget()
-        budget.lost_list_observers.append(self.policy.on_list_refused)  # A reload would request it again.
+        budget.lost_list_observers.append(self.policy.on_list_lost)
         self._reader = PipelinedReader(session, budget, self._check_reply, preview_bytes, tree, self.policy)
         self._waits = Waits()
         self._unlisted = UnlistedNames(tree, may_read, partial(_notify, on_protected))
@@ -316,7 +316,7 @@ class Mirror:
     def reread(self, paths: Iterable[str]) -> None:
         """Start reading znodes whose ACL may have changed, which no watch reports."""
         if self.is_live and not self._uses_stream and (known := [path for path in paths if path in self._tree]):
-            self.self_check.request_stats(known)
+            self.self_check.request(known, lambda: None)
             self._start_self_check()
 
     def accept_data_loss(self) -> None:

@@ -37,8 +37,8 @@ _CONFIGURED = ErrorInfo(
 )
 
 _TOO_LARGE_HINT = (
-    "Raise 'mirror_memory_mb' if there is enough memory, add a chroot to the connect string, list large subtrees under "
-    "'hidden', or lower 'preview_bytes'. Then restart Zooscope. It also tries again after znodes have been deleted."
+    "Raise 'mirror_memory_mb' if there is enough memory, add a chroot to the connect string, or lower 'preview_bytes'. "
+    "Then restart Zooscope. It also tries again after znodes have been deleted."
 )
 
 
@@ -97,7 +97,8 @@ class MirrorPolicy:
         self.reason = _CONFIGURED if on_demand else None
         self.max_children = max_children
         self.long_list: LongList | None = None
-        self._lost_server = ""  # The server that was lost while it was sending `long_list`.
+        # By parent, the server that was lost while it was sending the children. Each entry takes such a loss.
+        self._lost_servers: dict[Path, str] = {}
         self._clock = clock
         self._stop_mirroring = stop_mirroring
         # When the state was entered. DUE and RETRYING count as one, so that jobs cannot extend their own deadline.
@@ -133,10 +134,17 @@ class MirrorPolicy:
     def on_reply_too_large(self) -> None:
         self._refuse("Part of the tree is too large for one reply.", 0)
 
-    def on_list_refused(self, long_list: LongList, lost_server: str = "") -> None:
-        """Stop mirroring, because a list is too long, or because a server was lost while it was sending a long one."""
+    def get_child_limit(self, parent: Path) -> int:
+        """Return the most children of this parent that the mirror may request."""
+        return min(self.max_children, long_lists.MAX_CHILDREN) if parent in self._lost_servers else self.max_children
+
+    def on_list_lost(self, long_list: LongList, server: str) -> None:
+        """Withdraw the consent to a list that may have killed a server, whichever feature had requested it."""
+        self._lost_servers[long_list.path] = server
+
+    def on_list_refused(self, long_list: LongList) -> None:
+        """Stop mirroring, because the tree cannot be completed without a list that is too long."""
         if self.state in _READING_STATES:
-            self._lost_server = lost_server
             self._wait_for_parent(long_list)
             self._stop_mirroring()
 
@@ -149,9 +157,10 @@ class MirrorPolicy:
     def on_child_count(self, path: Path, count: int) -> None:
         if path != self.parent_to_poll:
             return
-        if count > self._child_limit:
+        if count > self.get_child_limit(path):
             self._wait_for_parent(LongList(path, count))
         else:
+            self._lost_servers.pop(path, None)
             self._enter(State.DUE, self.reason, self.long_list)
 
     def on_server_znode_count(self, count: int, *, is_all_mirrored: bool) -> None:
@@ -200,17 +209,14 @@ class MirrorPolicy:
         self.long_list = long_list
         self._since = self._clock()
 
-    @property
-    def _child_limit(self) -> int:
-        return min(self.max_children, long_lists.MAX_CHILDREN) if self._lost_server else self.max_children
-
     def _wait_for_parent(self, long_list: LongList) -> None:
         message = f"{long_list.describe()} Znodes are read on demand."
-        hint = f"{long_lists.RAISE_HEAP_HINT} Then delete children until at most {self._child_limit:,} remain, or "
-        if self._lost_server:
-            hint = f"{long_lists.explain_loss(self._lost_server)} {hint}restart Zooscope to try again."
+        limit = self.get_child_limit(long_list.path)
+        hint = f"{long_lists.RAISE_HEAP_HINT} Then delete children until at most {limit:,} remain, or "
+        if lost_server := self._lost_servers.get(long_list.path):
+            hint = f"{long_lists.explain_loss(lost_server)} {hint}restart Zooscope to try again."
         else:
-            hint += "raise the setting 'mirror_max_children' and restart Zooscope."
+            hint += "restart Zooscope with a higher 'mirror_max_children' (--mirror-max-children)."
         self._enter(State.UNLISTED, ErrorInfo(MANY_CHILDREN, message, hint), long_list)
 
     def _refuse(self, message: str, znode_count: int) -> None:

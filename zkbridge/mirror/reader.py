@@ -86,6 +86,10 @@ class PipelinedReader:
         if read is None:
             on_done()
             return
+        for long_list in read.long_lists.values():
+            if long_list.child_count > self._policy.get_child_limit(long_list.path):
+                self._policy.on_list_refused(long_list)
+                return
 
         def on_reply(read: BulkRead, positions: Sequence[int]) -> None:
             walk.count_reply([read.results[position] for position in positions])
@@ -126,15 +130,23 @@ class PipelinedReader:
 
         def read_changed() -> None:
             finish = partial(self._read_denied, batch, denied, share, partial(on_done, batch))
-            self._run([self._plan_values(changed)], share, finish, on_reply)
+            self._run([self._plan_values(changed), self._plan_listings(batch)], share, finish, on_reply)
 
-        child_counts = [(self._tree.get(path) or Znode()).num_children for path in batch.paths_to_list]
         reads = [
             BulkRead(Subject.STAT, list(large)),
             self._plan_values([path for path in batch.paths if path not in large]),
-            BulkRead(Subject.CHILDREN, batch.paths_to_list, child_counts, max_children=self._policy.max_children),
         ]
         self._run(reads, share, read_changed, on_reply)
+
+    def _plan_listings(self, batch: Batch) -> BulkRead:
+        """Go by the Stats that the batch has just read, because unreadable children trigger no events."""
+        counts = {}
+        for path in batch.paths_to_list:
+            packed = batch.states.get(path)
+            count = (unpack(packed) if packed else self._tree.get(path) or Znode()).num_children
+            if count <= self._policy.get_child_limit(path):
+                counts[path] = count
+        return BulkRead(Subject.CHILDREN, list(counts), list(counts.values()), max_children=self._policy.max_children)
 
     def _find_large_values(self, batch: Batch) -> dict[str, Znode]:
         """Return the batch's znodes that have a large value, unless an event says that it has changed."""

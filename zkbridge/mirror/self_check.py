@@ -10,7 +10,6 @@ import logging
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from itertools import islice
 
-from zkbridge.common.clusters import DEFAULT_MAX_CHILDREN
 from zkbridge.mirror.batch import Batch
 from zkbridge.mirror.tree import Difference, Tree
 from zkbridge.model.long_lists import LongList
@@ -30,7 +29,7 @@ class SelfCheck:
     wrong. Suspect parents are checked first.
 
     Args:
-        max_children: A parent with more children is never listed, but only compared by its Stat.
+        get_child_limit: Returns the most children of a parent that may be listed.
 
     Attributes:
         checked: The number of znodes compared.
@@ -38,16 +37,15 @@ class SelfCheck:
             became unreadable and was then deleted.
     """
 
-    def __init__(self, tree: Tree, max_children: int = DEFAULT_MAX_CHILDREN) -> None:
+    def __init__(self, tree: Tree, get_child_limit: Callable[[str], int]) -> None:
         self.checked = 0
         self.mismatches = 0
         self._tree = tree
-        self._max_children = max_children
+        self._get_child_limit = get_child_limit
         self._scan: Iterator[str] = iter(())
         self._suspect_parents: set[str] = set()
         self._new_children: set[str] = set()
         self._requested: dict[str, None] = {}
-        self._requested_stats: set[str] = set()
         self._callbacks: list[Callable[[], None]] = []
 
     def request(self, paths: Iterable[str], callback: Callable[[], None]) -> None:
@@ -58,15 +56,9 @@ class SelfCheck:
         self._requested.update(dict.fromkeys(paths))
         self._callbacks.append(callback)
 
-    def request_stats(self, paths: Iterable[str]) -> None:
-        """Read these znodes in the next batch. `request` may only list their children, which returns no Stat."""
-        self._requested_stats.update(paths)
-        self.request((), lambda: None)
-
     def cancel(self) -> None:
         """Drop all requests and call their callbacks. Use this when there is no connection to ZooKeeper."""
         self._requested.clear()
-        self._requested_stats.clear()
         callbacks = self._callbacks
         self._callbacks = []
         for callback in callbacks:
@@ -84,42 +76,29 @@ class SelfCheck:
             return None
         paths_to_list = list(islice(self._suspect_parents, None if self._callbacks else ZNODES_PER_STEP))
         self._suspect_parents.difference_update(paths_to_list)
-        paths_to_list = list(filter(self._may_list, paths_to_list))  # It may have grown since it became suspect.
-        paths = self.take_new_children()
-        for path in self._requested:
-            if self._is_listing_cheaper(path):
-                paths_to_list.append(path)
-            else:
-                paths.append(path)
-        # Also read all ancestors, because an unreadable ancestor hides the names of its children. Include the ancestors
-        # that are missing from the tree, because they may be unreadable too.
-        paths += sorted(with_ancestors(self._requested) - self._requested.keys())
         step: list[str] = []
         if is_due:
             step = list(islice(self._scan, ZNODES_PER_STEP))
             if not step:
                 self._scan = self._iterate_paths()
-        compared = [*step, *self._requested_stats.difference(step)]
+        compared = list(dict.fromkeys([*self._requested, *step]))
         # A batch reads only the Stat of a large value. The listing tests read access, which a Stat does not before
         # ZooKeeper 3.8.4.
         paths_to_list += filter(self._is_large, compared)
-        batch = Batch([], paths + compared, paths_to_list, is_self_check=True, callbacks=self._callbacks)
+        # Also read all ancestors, because an unreadable ancestor hides the names of its children. Include the ancestors
+        # that are missing from the tree, because they may be unreadable too.
+        ancestors = sorted(with_ancestors(self._requested) - self._requested.keys())
+        paths = [*self.take_new_children(), *ancestors, *compared]
+        batch = Batch([], paths, paths_to_list, is_self_check=True, callbacks=self._callbacks)
         self._requested = {}
-        self._requested_stats = set()
         self._callbacks = []
         return batch
 
     def _is_large(self, path: str) -> bool:
         znode = self._tree.get(path)
-        return znode is not None and znode.data_length > LARGE_VALUE_BYTES and self._is_listing_cheaper(path)
-
-    def _is_listing_cheaper(self, path: str) -> bool:
-        znode = self._tree.get(path)
-        # The child count of an unreadable znode can be arbitrarily old.
-        return znode is not None and not znode.is_unreadable and is_listing_cheaper(znode) and self._may_list(path)
-
-    def _may_list(self, path: str) -> bool:
-        return (self._tree.get(path) or Znode()).num_children <= self._max_children
+        if znode is None or znode.is_unreadable:
+            return False
+        return znode.data_length > LARGE_VALUE_BYTES and is_listing_cheaper(znode)
 
     def take_new_children(self) -> list[str]:
         """Remove and return the children that were discovered in listings but have not been read."""
@@ -167,7 +146,7 @@ class SelfCheck:
             if znode is None or znode.is_unreadable or path in pending:
                 continue
             is_miscounted = znode.num_children != len(self._tree.names(path))
-            if is_miscounted and znode.num_children > self._max_children:
+            if is_miscounted and znode.num_children > self._get_child_limit(path):
                 long_list = LongList(path, znode.num_children)
             elif is_miscounted or path in changed_parents:
                 self._suspect_parents.add(path)

@@ -120,6 +120,7 @@ class BulkRead:
 
     Attributes:
         results: In the order of ``paths``. None stands for a path that has not been read.
+        long_lists: The lists that needed consent, by their position in ``paths``.
 
     Raises:
         LongListError: A parent has too many children.
@@ -135,13 +136,13 @@ class BulkRead:
         max_bytes: float = math.inf,
         max_children: int | None = None,
     ) -> None:
-        self._long_lists: dict[int, LongList] = {}
+        self.long_lists: dict[int, LongList] = {}
         if subject is Subject.CHILDREN:
             for position, (path, count) in enumerate(zip(paths, known_sizes, strict=True)):
                 if is_long(count) if max_children is None else count > max_children:
                     raise LongListError(LongList(path, count))
                 if is_long(count):
-                    self._long_lists[position] = LongList(path, count)
+                    self.long_lists[position] = LongList(path, count)
         self.subject = subject
         self.paths = paths
         self.preview_bytes = preview_bytes
@@ -176,8 +177,8 @@ class BulkRead:
 
     def find_awaited_long_list(self) -> LongList | None:
         """Return a long list that has been requested, but has not arrived."""
-        sent = self._order[: self._sent_count] if self._long_lists else ()
-        return next((self._long_lists[n] for n in sent if n in self._long_lists and self.results[n] is None), None)
+        sent = self._order[: self._sent_count] if self.long_lists else ()
+        return next((self.long_lists[n] for n in sent if n in self.long_lists and self.results[n] is None), None)
 
     def plan(self, share: Share, reply_bytes: float, chroot_length: int, *, may_be_huge: bool) -> _Request | None:
         """Return the next request, or None if it must wait for a reply. Pass it to `mark_sent` once it is sent."""

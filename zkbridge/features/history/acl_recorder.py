@@ -103,7 +103,6 @@ class AclRecorder:
             self._client.require_connection()
             async with self._client.session.deadline(DELETION_TIMEOUT_SECONDS + len(request.paths) / READS_PER_SECOND):
                 if request.may_have_changed:
-                    self._mirror.reread(request.paths)
                     await self._mirror.catch_up(*filter(self._tree.__contains__, request.paths))
                 while not self._recorder.is_current:  # noqa: ASYNC110
                     await asyncio.sleep(RECONCILIATION_POLL_SECONDS)

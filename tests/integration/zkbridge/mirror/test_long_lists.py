@@ -115,6 +115,24 @@ async def test_parent_that_becomes_readable_does_not_count_as_empty(
         assert "/wide" not in listed
 
 
+@pytest.mark.parametrize("size_bytes", [10, 10_000])
+async def test_check_does_not_trust_a_count_that_unreadable_children_have_outdated(
+    ensemble: RunningEnsemble, listed: list[str], size_bytes: int
+) -> None:
+    with ensemble.client() as zk:
+        zk.create("/private", bytes(size_bytes))
+        async with running_bridge(ensemble.hosts, mirror_max_children=LIMIT) as bridge:
+            mirror = bridge.services.connection.mirror
+            await mirror.catch_up()
+            transaction = zk.transaction()
+            for number in range(LIMIT + 1):
+                transaction.create(f"/private/{number}", acl=BOB_ONLY_ACL)
+            listed.clear()
+            transaction.commit()
+            await mirror.check_requested(["/private"])
+            assert "/private" not in listed
+
+
 async def test_comparison_of_replicas_skips_the_parent_and_does_not_pass(
     ensemble: RunningEnsemble, zk: KazooClient, listed: list[str]
 ) -> None:

@@ -182,7 +182,10 @@ def test_mirror_returns_once_the_stat_of_the_parent_fits(lost_server: str, limit
     harness = Harness()
     policy = harness.policy
     policy.max_children = 300_000
-    policy.on_list_refused(LongList("/leak", limit + 5), lost_server)
+    if lost_server:
+        policy.on_list_lost(LongList("/leak", limit + 5), lost_server)
+    assert (policy.reason, policy.get_child_limit("/leak"), policy.get_child_limit("/other")) == (None, limit, 300_000)
+    policy.on_list_refused(LongList("/leak", limit + 5))
     policy.on_connected()
     assert (harness.poll(1, 9), policy.parent_to_poll, harness.stop_count) == (False, None, 1)
     for count in (limit + 1, limit):
