@@ -9,13 +9,10 @@ import { closeButton, note } from "./form";
 /** The code of a refusal to list more than 100,000 children without consent. */
 export const MANY_CHILDREN = "many-children";
 
-/** Renders a refusal without its hint, which is for the command line. */
-export function renderListRefusal({ message }: ErrorInfo): TemplateResult {
-  return note("unknown", `${escapeInvisible(message)} If the servers have less free heap, raise it first.`);
-}
+const OTHER_LISTS = "Your consent also covers any other long list that this operation meets.";
 
 /** Asks on top of any open dialog, and returns whether the user consents. */
-export function askToListAll(dialogs: DialogManager, refusal: ErrorInfo, detail = ""): Promise<boolean> {
+export function askToListAll(dialogs: DialogManager, refusal: ErrorInfo, detail = OTHER_LISTS): Promise<boolean> {
   return new Promise((resolve) => dialogs.openOverlay(new ListAllDialog(refusal, detail, resolve)));
 }
 
@@ -43,7 +40,7 @@ class ListAllDialog extends Dialog {
       this.close();
     };
     return html`<h2 id=${this.titleId}>List all children?</h2>
-      ${renderListRefusal(this.refusal)}
+      ${note("unknown", `${escapeInvisible(this.refusal.message)} If the servers have less free heap, raise it first.`)}
       <p>ZooKeeper sends all their names in one response, which can also delay other clients. ${this.detail}</p>
       <div class="button-row">
         ${closeButton(this.close, "Cancel")}

@@ -13,7 +13,7 @@ import "./subtree.css";
 
 export type SubtreeSize = Required<
   Omit<SubtreeCount, "path" | "max_data_bytes" | "max_depth" | "stale_since" | "zxid" | "long_list">
-> & { long_list?: SubtreeCount["long_list"] };
+>;
 
 const MAX_LISTED_SESSIONS = 6;
 
@@ -168,7 +168,6 @@ function toSize(count: SubtreeCount): SubtreeSize {
     unlisted,
     sessions,
     is_lower_bound: count.is_lower_bound ?? false,
-    long_list: count.long_list,
   };
 }
 

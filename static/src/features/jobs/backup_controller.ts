@@ -26,9 +26,10 @@ type BackupState =
   | { phase: "running"; receivedBytes: number }
   | { phase: "saved"; files: readonly File[]; trailers: readonly ExportTrailer[]; staleSinceMs: number };
 
-/** What to export: the current state, or the last known one from before a data loss. */
+/** What to export: the current state, the last known one from before a data loss, or whichever is available. */
 const SOURCES = {
   live: { label: "Export a backup first", query: { allow_stale: false } },
+  download: { label: "Download", query: {} },
   "before-loss": { label: "Export the last known state", query: { before_loss: true } },
 } as const;
 
@@ -44,6 +45,7 @@ export class BackupController implements ReactiveController {
     private readonly host: AppComponent,
     private readonly getPaths: () => readonly string[],
     private readonly source: keyof typeof SOURCES = "live",
+    private readonly includesAcls: () => boolean = () => true,
   ) {
     host.addController(this);
   }
@@ -102,7 +104,13 @@ export class BackupController implements ReactiveController {
     let staleSinceMs = 0;
     for (const path of this.getPaths()) {
       const { ok, value, error } = await this.host.services.api.request("GET", "/api/export", {
-        query: { path, list_all: listAll, inline_errors: true, ...SOURCES[this.source].query },
+        query: {
+          path,
+          acl: this.includesAcls(),
+          list_all: listAll,
+          inline_errors: true,
+          ...SOURCES[this.source].query,
+        },
         file: true,
         timeoutMs: EXPORT_TIMEOUT_MS,
         onProgress: (receivedBytes) => this.setState({ phase: "running", receivedBytes }),

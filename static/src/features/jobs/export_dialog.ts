@@ -9,8 +9,8 @@ import { Dialog } from "../../ui/dialog";
 import { closeButton, note, pathHeading } from "../../ui/form";
 import { checkbox, type Choice, radioGroup } from "../../ui/form_fields";
 import { icon } from "../../ui/icons";
-import { renderListRefusal } from "../../ui/list_all_dialog";
 import { HiddenAclCheck, SubtreeCounter } from "../../ui/subtree";
+import { BackupController } from "./backup_controller";
 import { MAX_ZIP_ZNODES, OMITTED_FILE } from "./export_file";
 import "./jobs.css";
 
@@ -28,6 +28,8 @@ interface ExportedSubtree {
   counter: SubtreeCounter;
   /** Warns if the subtree has ACLs whose password digests Zooscope cannot read, and therefore cannot export. */
   hiddenAcls: HiddenAclCheck;
+  /** Replaces the link if the export may need consent to a long list of children, which a link cannot ask for. */
+  checkedDownload: BackupController;
 }
 
 /** Offers one download link for each subtree. */
@@ -37,7 +39,6 @@ export class ExportDialog extends Dialog {
 
   @state() private format: ExportFormat = "ndjson";
   @state() private includesAcls = true;
-  @state() private listsAll = false;
   private readonly subtrees: readonly ExportedSubtree[];
 
   constructor(paths: readonly string[]) {
@@ -46,6 +47,12 @@ export class ExportDialog extends Dialog {
       path,
       counter: new SubtreeCounter(this, () => [path], { allowStale: true }),
       hiddenAcls: new HiddenAclCheck(this, () => [path]),
+      checkedDownload: new BackupController(
+        this,
+        () => [path],
+        "download",
+        () => this.includesAcls,
+      ),
     }));
   }
 
@@ -68,16 +75,9 @@ export class ExportDialog extends Dialog {
       <ul class="exports">
         ${subtrees.map((subtree) => this.renderSubtree(subtree))}
       </ul>
-      ${this.renderListAll()} ${this.renderConsistencyNote()}
+      ${this.renderConsistencyNote()}
       <div class="button-row">${closeButton(this.close)}</div>
     </div>`;
-  }
-
-  /** A subtree that was not counted to its end may have a long list, even if the count has not reached it. */
-  private renderListAll(): unknown {
-    if (this.format === "zip" || !this.subtrees.some(({ counter }) => counter.total?.is_lower_bound)) return nothing;
-    const description = "Without this, the export fails at such a parent. Each 100,000 need about 30 MB of free heap.";
-    return checkbox("List more than 100,000 children", description, this.listsAll, (value) => (this.listsAll = value));
   }
 
   private renderConsistencyNote(): unknown {
@@ -91,21 +91,21 @@ export class ExportDialog extends Dialog {
     return note("unknown", `${staleLabel} ${detail}`);
   }
 
-  private renderSubtree({ path, counter, hiddenAcls }: ExportedSubtree): TemplateResult {
+  private renderSubtree({ path, counter, hiddenAcls, checkedDownload }: ExportedSubtree): TemplateResult {
     const isZip = this.format === "zip";
     const url = isZip
       ? withQuery("/api/download", { path })
-      : withQuery("/api/export", { path, acl: this.includesAcls, list_all: this.listsAll || undefined });
+      : withQuery("/api/export", { path, acl: this.includesAcls });
     const zipError = isZip ? this.getZipError(counter) : "";
-    const refusal = isZip ? null : counter.get(path)?.long_list;
+    const mayNeedConsent = !isZip && counter.get(path)?.is_lower_bound;
     const link = html`<a class="btn-main" href=${clusterUrl(url)} download>${icon("i-export")}Download</a>`;
     return html`<li>
       <div>
         ${renderZnodePath(path)} ${counter.render()}
         ${isZip || !this.includesAcls ? nothing : hiddenAcls.renderForExport()}
-        ${zipError ? note("problem", zipError) : nothing} ${refusal ? renderListRefusal(refusal) : nothing}
+        ${zipError ? note("problem", zipError) : nothing} ${mayNeedConsent ? checkedDownload.renderExport() : nothing}
       </div>
-      ${zipError || (refusal && !this.listsAll) ? nothing : link}
+      ${zipError || mayNeedConsent ? nothing : link}
     </li>`;
   }
 
