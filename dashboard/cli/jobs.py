@@ -98,7 +98,7 @@ def _ask_to_list_all(code: str | None, message: str) -> bool:
     if code != MANY_CHILDREN or flags.list_all or flags.yes or not sys.stdin.isatty():
         return False
     note(message)
-    confirm("List them?")
+    confirm("List them now, and any other long list that this command meets?")
     flags.list_all = True
     return True
 

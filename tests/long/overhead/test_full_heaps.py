@@ -66,7 +66,7 @@ def test_leak_is_cleaned_up_as_in_the_guide(tmp_path: Path) -> None:
 
             rm = Command(zooscope.cli.home, "rm", "/jobs/done", "--older-than", "7d", terminal=True, program=ZOOSCOPE)
             try:
-                for question in ("List them?", "Apply this"):
+                for question in ("List them now", "Apply this"):
                     rm.wait_for_output(question, 5 * TIMEOUT_SECONDS)
                     rm.type("y\n")
                 assert rm.process.wait(5 * TIMEOUT_SECONDS) == 0, rm.output

@@ -38,7 +38,8 @@ UNLISTED_PARENT = Check(
     MANY_CHILDREN,
     "Too many children to mirror",
     "znode",
-    impact="Zooscope reads znodes on demand, and checks neither the tree nor applications. Nothing can be restored.",
+    impact="Java clients may already fail to list these children. Zooscope reads znodes on demand, and checks neither "
+    "the tree nor applications. Nothing can be restored.",
     remedy="Raise the servers' heap if necessary. Then delete children, or raise `mirror_max_children`.",
 )
 STORAGE = Check(
@@ -120,8 +121,8 @@ class ZooscopeMonitor:
             return CheckResult(UNLISTED_PARENT, skip_reason=reason)
         path = session.long_list.path
         message = (
-            f"{session.long_list.describe(format_path(path))} Zooscope has stopped the history, undo and the alerts on "
-            "znodes."
+            f"{session.long_list.describe(format_path(path))} Zooscope cannot mirror the tree, so the history, undo "
+            "and the alerts on znodes have stopped."
         )
         problem = UNLISTED_PARENT.build_problem("warning", path, message)
         return CheckResult(UNLISTED_PARENT, [replace(problem, remedy=session.on_demand.hint)])
