@@ -60,6 +60,8 @@ LOCK_TIMEOUT_SECONDS = 10.0
 
 MAINTENANCE_INTERVAL_SECONDS = 5.0
 
+CLOSE_TIMEOUT_SECONDS = 1.0
+
 logger = logging.getLogger(__name__)
 
 _stdout_lock = threading.Lock()
@@ -115,7 +117,9 @@ class Worker:
             self._stopped.set()
             self._maintenance_wakeup.set()
         maintenance.join()
-        self._store.close()
+        # DuckDB refuses to close during a query. Its log already has every write, so do not wait for a long one.
+        if self._slow_read_lock.acquire(timeout=CLOSE_TIMEOUT_SECONDS):
+            self._store.close()
 
     def _run_requests(self, requests: RequestQueue) -> None:
         while (request := requests.get()) is not None:
