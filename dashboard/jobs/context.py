@@ -381,11 +381,11 @@ MAX_LISTED_PATH_BYTES = 200_000
 
 MAX_TEXT_LENGTH = 2_000
 
-# A report lists these statuses first, in this order. Each is a section, and all others share the last section.
+# A report lists its rows in these sections, in this order. "" stands for all other statuses.
 _SECTIONS = {
     status: rank
     for rank, status in enumerate(
-        ("conflict", "no-acl", "wider-acl", "exposed", "refused", "delete", "overwrite", "different")
+        ("conflict", "no-acl", "wider-acl", "exposed", "refused", "delete", "overwrite", "different", "", "extra")
     )
 }
 
@@ -472,7 +472,7 @@ class Report:
 
 
 def _get_rank(status: str) -> int:
-    return _SECTIONS.get(status, len(_SECTIONS))
+    return _SECTIONS.get(status, _SECTIONS[""])
 
 
 def shorten(text: str) -> str:

@@ -210,7 +210,7 @@ class FindRestorePoint(Request, frozen=True):
 
 
 class Burst(Message, frozen=True):
-    """Deletions, overwrites and ACL changes in close succession. ``before`` is the ID of the first."""
+    """Deletions, overwrites and ACL changes in close succession. ``before`` precedes the first one's transaction."""
 
     before: str
     at: Ms

@@ -9,7 +9,7 @@ from itertools import islice
 
 from zkbridge.features.history import messages
 from zkbridge.features.history.change_ids import find_before, format_change_id, format_position
-from zkbridge.features.history.messages import ReadChanges, ReadUndoable, Row, UndoableChange
+from zkbridge.features.history.messages import GAP_NUMBER, ReadChanges, ReadUndoable, Row, UndoableChange
 from zkbridge.features.history.queries import SUBTREE_ACL_CHECK_TIMEOUT_SECONDS, ValueAccess, validate_recorded_path
 from zkbridge.features.history.visible_history import VisibleHistory
 from zkbridge.mirror.tree import Tree
@@ -56,9 +56,9 @@ class RestorePointCommands:
         warnings = set() if await self._recheck(path) else {UNCHECKED_ACLS_WARNING}
         if restore_point := await self._find_clean_deletion(path):
             return FoundRestorePoint(restore_point)
-        bursts = [burst async for burst in self._iterate_bursts(ReadUndoable(path), warnings)]
-        earlier = sorted(bursts[LATEST_BURST_COUNT:], key=lambda burst: -burst.deleted - burst.overwritten - burst.acls)
-        listed = bursts[:LATEST_BURST_COUNT] + earlier[:LARGEST_BURST_COUNT]
+        bursts = [changes async for changes in self._iterate_bursts(ReadUndoable(path), warnings)]
+        largest = sorted(bursts[LATEST_BURST_COUNT:], key=len, reverse=True)[:LARGEST_BURST_COUNT]
+        listed = [await self._build_burst(path, changes) for changes in bursts[:LATEST_BURST_COUNT] + largest]
         return FoundRestorePoint(bursts=sorted(listed, key=lambda burst: -burst.at), warnings=sorted(warnings))
 
     async def _describe(self, request: FindRestorePoint) -> RestorePoint | None:
@@ -69,9 +69,10 @@ class RestorePointCommands:
             return None
         query = ReadUndoable(request.path, past.time_ms - BURST_SEARCH_MS, past.first)
         async with aclosing(self._iterate_bursts(query, set())) as bursts:
-            burst = await anext(bursts, None)
-        if burst and past.time_ms - burst.until > MAX_BURST_PAUSE_MS:
-            burst = None
+            changes = await anext(bursts, None)
+        burst = None
+        if changes and past.time_ms - changes[0].time_ms <= MAX_BURST_PAUSE_MS:
+            burst = await self._build_burst(request.path, changes)
         return RestorePoint(request.before or format_position(*past.first), past.time_ms, list(past.gaps), burst)
 
     async def _recheck(self, root: Path) -> bool:
@@ -98,8 +99,8 @@ class RestorePointCommands:
             return None
         return RestorePoint(format_change_id(rows[0]), past.time_ms)
 
-    async def _iterate_bursts(self, query: ReadUndoable, warnings: set[str]) -> AsyncGenerator[Burst]:
-        """Yield the bursts whose start is known, newest first. Add what is left out to ``warnings``."""
+    async def _iterate_bursts(self, query: ReadUndoable, warnings: set[str]) -> AsyncGenerator[list[UndoableChange]]:
+        """Yield the changes of each burst whose start is known, newest first. Add what is left out to ``warnings``."""
         changes: list[UndoableChange] = []
         async for result in self._history.iterate_undoable(query):
             if result.is_truncated:
@@ -109,23 +110,41 @@ class RestorePointCommands:
                     warnings.add(ROUTINE_WARNING)
                     continue
                 if changes and changes[-1].time_ms - change.time_ms > MAX_BURST_PAUSE_MS:
-                    yield _build_burst(changes)
+                    yield changes
                     changes = []
                 changes.append(change)
         if changes and not result.is_truncated and changes[-1].time_ms - query.since_ms > MAX_BURST_PAUSE_MS:
-            yield _build_burst(changes)
+            yield changes
 
+    async def _build_burst(self, path: Path, changes: list[UndoableChange]) -> Burst:
+        counts = Counter(change.kind for change in changes)
+        return Burst(
+            before=await self._find_transaction_start(path, changes[-1]),
+            at=changes[-1].time_ms,
+            until=changes[0].time_ms,
+            deleted=counts["deleted"],
+            overwritten=counts["data"],
+            acls=counts["acl"],
+        )
 
-def _build_burst(changes: list[UndoableChange]) -> Burst:
-    first = changes[-1]
-    row = Row(*first.position, first.time_ms, first.kind, parent_of(first.path), name_of(first.path))
-    counts = Counter(change.kind for change in changes)
-    return Burst(
-        # The archive may lack the row of the change, without which a full ID is rejected.
-        before=format_position(*first.position) if first.archived_write else format_change_id(row),
-        at=first.time_ms,
-        until=changes[0].time_ms,
-        deleted=counts["deleted"],
-        overwritten=counts["data"],
-        acls=counts["acl"],
-    )
+    async def _find_transaction_start(self, path: Path, change: UndoableChange) -> str:
+        """Return the ID of the subtree's first change that is known to be in the same transaction as ``change``.
+
+        A move creates its copy before it deletes anything. An earlier row whose zxid is only an upper bound may belong
+        to another transaction, and ZooKeeper changes an ACL only in a transaction of its own.
+        """
+        query = ReadChanges(
+            path,
+            recursive=True,
+            after=(change.position[0] - 1, GAP_NUMBER),
+            before=change.position,
+            include_data=False,
+            include_archive=True,
+        )
+        for row in (await self._history.read(query)).rows if change.kind != "acl" else ():
+            if row.is_exact:
+                return format_change_id(row)
+        if change.archived_write:  # The archive may lack the row of the change, without which a full ID is rejected.
+            return format_position(*change.position)
+        row = Row(*change.position, change.time_ms, change.kind, parent_of(change.path), name_of(change.path))
+        return format_change_id(row)

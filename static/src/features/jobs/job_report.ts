@@ -80,7 +80,7 @@ const DETAIL_LABELS: Record<string, string> = {
   source: "contains the source",
 };
 
-/** The backend lists each of these statuses in a section of its own, before all others. */
+/** The backend lists each of these statuses in a section of its own. */
 const SECTION_STATUSES = new Set([
   "conflict",
   "no-acl",
@@ -90,6 +90,7 @@ const SECTION_STATUSES = new Set([
   "delete",
   "overwrite",
   "different",
+  "extra",
 ]);
 
 /** The number of rows that each section shows at first. */

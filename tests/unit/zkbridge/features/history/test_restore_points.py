@@ -12,6 +12,7 @@ import pytest
 from tests.support.simulated_history import SimulatedHistory
 from tests.unit.zkbridge.features.history.support import create_commands, read_directly
 from zkbridge.features.history import restore_point_reader, restore_points
+from zkbridge.features.history.messages import Row
 from zkbridge.features.history.point_in_time import build_partial_tree
 from zkbridge.features.history.queries import ValueAccess
 from zkbridge.features.history.restore_points import RestorePointCommands
@@ -96,6 +97,17 @@ async def test_change_inside_a_burst_offers_its_start(history: History) -> None:
     assert (await history.find(before=hex(history.zxid))).restore_point.burst.before == burst.before
     assert (await history.find(before=burst.before)).restore_point.burst is None
     assert await history.read(burst.before) == GOOD
+
+
+@pytest.mark.parametrize("is_archived", [False, True])
+@pytest.mark.parametrize("is_known", [True, False])
+async def test_burst_of_a_move_starts_before_its_copy(history: History, is_known: bool, is_archived: bool) -> None:
+    history.write("created", "/x/c", b"good", is_exact=is_known)
+    history.rows.append(Row(history.zxid, 1, history.now_ms, "deleted", "/x", "a"))
+    if is_archived:
+        history.evict()
+    (burst,) = (await history.find("/x")).bursts
+    assert await history.read(burst.before) == GOOD | ({} if is_known else {"/x/c": b"good"})
 
 
 async def test_deletion_in_a_gap_asks_and_names_the_gap(history: History) -> None:
