@@ -90,10 +90,9 @@ class Restore(Transfer):
         if "restore_point" not in self._report.fields:
             raise JobFailedError(RESTORE_POINT_IS_AMBIGUOUS)
         source = self._source
-        if await self._context.client.get_znode(source.path):
-            # Reading the history makes the bridge notice ACL changes, which only the next read takes into account.
-            async for _ in source.items():
-                self._context.raise_if_canceled()
+        # The Stats reveal ACL changes. One that was noticed only later would alter the past subtree under the plan.
+        async for _ in self._context.client.iterate_pages(source.path, data=False, acl=False, stat=True):
+            self._context.raise_if_canceled()
         message = await super()._plan()
         if source.has_restricted_data:
             self._warnings.messages.append(RESTRICTED_DATA_WARNING)

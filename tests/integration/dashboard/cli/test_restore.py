@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 from kazoo.client import KazooClient
-from kazoo.security import make_digest_acl
+from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 
 from tests.support.cli import ZOOSCOPE, Client, Command, serving
 from tests.support.ensemble import RunningEnsemble
@@ -52,6 +52,18 @@ def test_opened_acls_are_restored_only_by_choice(cli: Client, zk: KazooClient) -
     assert (counts["same"], counts["unknown-acl"]) == (0, ZNODE_COUNT)
     cli.text(f"{restore} -y", 2)
     assert cli.json(f"{restore} --uncertain-acls apply -y")["done"] == ZNODE_COUNT
+    assert read_subtree(zk, "/app") == original
+
+
+@pytest.mark.parametrize("names_time", [False, True])
+def test_opened_acl_of_one_leaf_is_noticed(cli: Client, zk: KazooClient, names_time: bool) -> None:
+    original = read_subtree(zk, "/app")
+    moment = f"--at {datetime.now(UTC).isoformat()}"
+    zk.set_acls("/app/99", OPEN_ACL_UNSAFE)
+    if not names_time:
+        (burst,) = cli.json("restore /app --dry-run", 2)["report"]["bursts"]
+        moment = f"--before {burst['before']}"
+    assert cli.json(f"restore /app {moment} --uncertain-acls apply --existing overwrite -y")["done"] == 1
     assert read_subtree(zk, "/app") == original
 
 

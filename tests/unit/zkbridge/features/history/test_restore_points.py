@@ -44,9 +44,8 @@ class History(SimulatedHistory):
         self.flush()
         tree = build_partial_tree(dict.fromkeys(("/", *existing), Znode()))
         visible = read_directly(self.store, tree)
-        return await RestorePointCommands(visible, ValueAccess(visible, NO_FILTER, recheck), tree).find(
-            FindRestorePoint("/x", **request)
-        )
+        commands = RestorePointCommands(visible, ValueAccess(visible, NO_FILTER, recheck), tree, lambda paths: None)
+        return await commands.find(FindRestorePoint("/x", **request))
 
     async def read_page(self, before: str) -> PastSubtreePage:
         self.flush()
