@@ -95,6 +95,7 @@ def measure(directory: Path) -> Iterator[Metric]:
                 1,
             ),
             ("search for deletions", lambda: reader.read(search), short, 1),
+            ("list of bursts", lambda: reader.read_undoable(messages.ReadUndoable("/")), long, 1),
             ("restore", lambda: history.restore("/locks/order-1000"), long, 1),
             ("past export of /", lambda: reader.read_subtree(messages.ReadSubtree("/", (zxid, 0))), long, 1),
             (

@@ -7,7 +7,7 @@ from typing import Any
 import duckdb
 
 from zkbridge.features.history.change_tables import IN_SUBTREE, IS_GAP, SELECT_HISTORY_START, bind_path, query_int
-from zkbridge.features.history.ephemerals import IS_EPHEMERAL
+from zkbridge.features.history.ephemerals import IS_EPHEMERAL, build_coarse_filter
 from zkbridge.features.history.messages import (
     GAP_NUMBER,
     MIN_RECONCILED_NUMBER,
@@ -38,6 +38,7 @@ _END_KEY = "sort_key(end_zxid, end_number)"
 _COMMON_TABLES = f"""
 subtree AS NOT MATERIALIZED (
     SELECT *, id: hash(path_hash, name), key: {_KEY} FROM changes WHERE kind <> 'gap' AND {IN_SUBTREE}
+        AND {{coarse_filter}}
 ), complete AS NOT MATERIALIZED (
     FROM subtree WHERE zxid > $horizon AND time_ms >= $since AND key < $before
         AND (time_ms >= $start OR number < {MIN_RECONCILED_NUMBER})
@@ -170,6 +171,7 @@ def _fetch(
         "since": request.since_ms,
         "before": to_key(request.before),
     }
+    query = query.replace("{coarse_filter}", build_coarse_filter(database, request.path))
     records: list[Any] = []
     path_characters = 0
     for record in iter(database.execute(query, bind_path(request.path) | values).fetchone, None):
