@@ -399,7 +399,7 @@ class ChangeReader:
             page_bytes = 0
             for znode in self._load_znodes(records):
                 znodes.append(znode)
-                page_bytes += len(znode.data or b"")
+                page_bytes += znode.size_bytes
                 if page_bytes >= PAGE_DATA_BYTES:
                     break
             query = _SELECT_SEQUENCE_COUNTERS.format(hashes=format_hashes(znode.path for znode in znodes))
@@ -577,7 +577,7 @@ class ChangeReader:
                 old = None if old_state is None else next(old_znodes)
                 new = None if new_state is None else next(new_znodes)
                 pairs.append((old, new))
-                page_bytes += sum(len(znode.data or b"") for znode in (old, new) if znode is not None)
+                page_bytes += sum(znode.size_bytes for znode in (old, new) if znode is not None)
                 if page_bytes >= PAGE_DATA_BYTES:
                     break
             since_ms = query_int(self._database, SELECT_HISTORY_START)

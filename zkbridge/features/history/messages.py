@@ -349,7 +349,8 @@ class ReadSubtree(msgspec.Struct, frozen=True, tag=True):
     path: Path
     before: Position
     after: Path = ""
-    limit: int = 500
+    # Each page costs several scans of the history.
+    limit: int = 5_000
     depth: int | None = None
     # Whether to return what is left of a subtree from before the horizon, instead of nothing.
     include_archive: bool = False
@@ -641,6 +642,10 @@ class PastZnode(msgspec.Struct, frozen=True, gc=False):
     @property
     def location(self) -> Location:
         return self.path, (self.zxid, self.number)
+
+    @property
+    def size_bytes(self) -> int:
+        return len(self.data or b"") + len(f"{self.path}{self.acl}{self.uncertain_acl}".encode(errors="replace"))
 
 
 class PastSubtree(msgspec.Struct, frozen=True, tag=True):

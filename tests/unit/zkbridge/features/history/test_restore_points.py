@@ -12,7 +12,7 @@ import pytest
 from tests.support.simulated_history import SimulatedHistory
 from tests.unit.zkbridge.features.history.support import create_commands, read_directly
 from zkbridge.features.history import restore_point_reader, restore_points
-from zkbridge.features.history.messages import Row
+from zkbridge.features.history.messages import PAGE_DATA_BYTES, ReadSubtree, Row
 from zkbridge.features.history.point_in_time import build_partial_tree
 from zkbridge.features.history.queries import ValueAccess
 from zkbridge.features.history.restore_points import RestorePointCommands
@@ -220,3 +220,13 @@ def test_only_the_last_value_of_an_existing_znode_counts_as_recorded(history: Hi
     count = history.store.writer.count_recorded_values
     assert {path: count([path]) for path in expected} == expected
     assert count([*expected, "/unknown"]) == 3
+
+
+@pytest.mark.parametrize(("name", "acl"), [("n" * 3_000, ""), ("n", "a" * 3_000)], ids=["paths", "ACLs"])
+def test_page_of_a_past_subtree_counts_paths_and_acls(history: History, name: str, acl: str) -> None:
+    for number in range(2_000):
+        history.write("created", f"/x/{name}{number}", b"", acl=acl)
+    history.flush()
+    page = history.store.reader.read_subtree(ReadSubtree("/x", (history.zxid + 1, 0)))
+    assert page.has_more
+    assert 1_000 < len(page.znodes) < PAGE_DATA_BYTES / 2_900
