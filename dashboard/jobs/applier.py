@@ -66,7 +66,7 @@ class Write(msgspec.Struct, frozen=True, gc=False):
     differs: Sequence[str] = ()
 
 
-def find_change(planned: Revision | None, current: RevisionResult) -> Change | None:
+def find_change(planned: Revision | None, current: RevisionResult, *, allows_new_data: bool = False) -> Change | None:
     """Return how a znode has changed, apart from its children. None stands for a znode that does not exist."""
     if planned is None:
         return None if current is None else "created"
@@ -76,7 +76,7 @@ def find_change(planned: Revision | None, current: RevisionResult) -> Change | N
         return "acl-changed"
     if current.czxid != planned.czxid:
         return "recreated"
-    if current.version != planned.version or planned.mtime not in (None, current.mtime):
+    if not allows_new_data and (current.version != planned.version or planned.mtime not in (None, current.mtime)):
         return "changed"
     return "acl-changed" if current.aversion != planned.aversion else None
 
@@ -140,7 +140,7 @@ class Applier:
         for (step, planned), current in zip(expected, revisions, strict=True):
             if planned == current or (current is None and step.action == "delete"):
                 continue
-            if change := find_change(planned, current):
+            if change := find_change(planned, current, allows_new_data=step.allows_new_data):
                 self.add_conflict(side, step.path, change, step.group)
             elif planned and planned.pzxid is not None:
                 await self._check_children(side, step, planned.pzxid)

@@ -385,7 +385,19 @@ MAX_TEXT_LENGTH = 2_000
 _SECTIONS = {
     status: rank
     for rank, status in enumerate(
-        ("conflict", "no-acl", "wider-acl", "exposed", "refused", "delete", "overwrite", "different", "", "extra")
+        (
+            "conflict",
+            "no-acl",
+            "wider-acl",
+            "exposed",
+            "refused",
+            "delete",
+            "overwrite",
+            "different",
+            "rewritten",
+            "",
+            "extra",
+        )
     )
 }
 
@@ -442,6 +454,9 @@ class Report:
         if mtimes:
             row["mtimes"] = list(mtimes)
         rows.append(row)
+
+    def list_paths(self, status: str) -> list[str]:
+        return [row["path"] for row in self._sections[_get_rank(status)] if row["status"] == status]
 
     def inherit(self, report: dict[str, Any], without: Sequence[str]) -> None:
         """Start from the serialized report of a dry run, apart from the statuses in ``without``."""

@@ -30,6 +30,7 @@ class Step(msgspec.Struct, frozen=True, array_like=True, gc=False):
         checksum: Stands in for ``source`` if that is a znode from the history, which has no revision. It also
             identifies an inherited ACL.
         copy_version: For the deletion of a moved znode, the version that its copy must have.
+        allows_new_data: Whether the znode may be written after the dry run. The step then leaves it as it is.
     """
 
     action: Action
@@ -39,6 +40,7 @@ class Step(msgspec.Struct, frozen=True, array_like=True, gc=False):
     group: int = 0
     checksum: int = 0
     copy_version: int = -1
+    allows_new_data: bool = False
 
 
 class PlanStorage(Protocol):

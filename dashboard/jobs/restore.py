@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from dashboard.core.ages import format_age
 from dashboard.jobs.context import JobContext, JobFailedError, format_utc, format_znodes
 from dashboard.jobs.new_acls import Tally
+from dashboard.jobs.plan import Step
 from dashboard.jobs.sources import HistorySource
 from dashboard.jobs.subtree import ZnodeItem, is_unknown_acl, join_path
 from dashboard.jobs.transfer import Decision, Transfer, TransferRules
@@ -144,6 +145,18 @@ class Restore(Transfer):
             if decision.action == "same":
                 self._report.counts["same"] -= 1
                 self._report.add("unknown-acl", decision.path)
+
+    def _build_step(self, decision: Decision) -> Step:
+        """Let an application keep writing to what needs no restore. A copy, however, promises equal subtrees."""
+        return replace(super()._build_step(decision), allows_new_data=decision.action == "same")
+
+    async def _apply(self) -> None:
+        await super()._apply()
+        if count := self._report.counts["rewritten"]:
+            self._summary.notes += (
+                f" This keeps the data that was written to {format_znodes(count)} after the preview"
+                f"{self._name_znodes('rewritten')}."
+            )
 
     def _find_obstacle(self) -> ErrorInfo | None:
         needs_choice = self._uncertain.counts and self._uncertain_acls == "fail"

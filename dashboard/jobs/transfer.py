@@ -346,7 +346,7 @@ SOURCE_IS_INCOMPLETE = ErrorInfo(
     "Use a source without hidden or unreadable znodes, or keep the extra znodes and delete them separately.",
 )
 
-# The number of new paths listed in the summary of a dry run.
+# The number of paths of one status that a job's message names.
 MAX_NAMED_ZNODES = 3
 MAX_NAMED_PATH_CHARACTERS = 200
 
@@ -389,7 +389,6 @@ class Transfer(SubtreeOperation):
         self._parent_writes: list[Write] = []
         # The remaining attributes serve the dry run.
         self._acls = AclReview()
-        self._first_different_paths: list[str] = []
         self._first_new_paths: list[str] = []
         self._largest_op: tuple[int, Operation | None] = (0, None)
         self._added_bytes = 0
@@ -466,10 +465,7 @@ class Transfer(SubtreeOperation):
         self._unlisted_count += znode.unlisted
         if znode.unlisted or (znode.unreadable and znode.kind != "ephemeral"):
             self._report.is_incomplete = True
-        if decision.action == "different" and len(self._first_different_paths) < MAX_NAMED_ZNODES:
-            self._first_different_paths.append(abbreviate(join_path(self._root, znode.path), MAX_NAMED_PATH_CHARACTERS))
-        mtimes = (znode.mtime_ms, decision.target.mtime_ms) if decision.target and self._stale_since else ()
-        self._report.add(decision.action, znode.path, decision.differs, listed=decision.action != "same", mtimes=mtimes)
+        self._add_row(decision, decision.action)
         if decision.action in ("create", "overwrite", "same") or decision.exposures:
             self._review_acl(decision)
         if decision.action in ("create", "overwrite"):
@@ -481,6 +477,19 @@ class Transfer(SubtreeOperation):
             if (size_bytes := estimate_size(write.op)) > self._largest_op[0]:
                 self._largest_op = (size_bytes, write.op)
         await self._writes.add(step)
+
+    def _add_row(self, decision: Decision, status: str) -> None:
+        znode, target = decision.znode, decision.target
+        mtimes = (znode.mtime_ms, target.mtime_ms) if target and self._stale_since else ()
+        self._report.add(status, znode.path, decision.differs, listed=status != "same", mtimes=mtimes)
+
+    def _name_znodes(self, status: str) -> str:
+        """Return the first paths that the report lists with ``status``, as ": /a, /b, …"."""
+        paths = self._report.list_paths(status)
+        names = [
+            abbreviate(join_path(self._root, path), MAX_NAMED_PATH_CHARACTERS) for path in paths[:MAX_NAMED_ZNODES]
+        ]
+        return f": {', '.join(names)}{', …' if len(paths) > MAX_NAMED_ZNODES else ''}" if names else ""
 
     def _review_acl(self, decision: Decision) -> None:
         path = join_path(self._root, decision.path)
@@ -621,13 +630,14 @@ class Transfer(SubtreeOperation):
                 if decision is not None:
                     yield step, replace(decision, action="skip")
             elif decision is not None:
-                self._check_decision(source, step, decision)
-                yield step, decision
+                yield step, self._approve(source, step, decision)
             elif not (self._include_changes and step.path):
                 self._stop(source, step.path, "deleted")
 
-    def _check_decision(self, source: Side, step: Step, decision: Decision) -> None:
-        if change := find_change(step.revision, decision.target.revision if decision.target else None):
+    def _approve(self, source: Side, step: Step, decision: Decision) -> Decision:
+        """Return what to do for ``step``. Raise `JobFailedError` if ``decision`` departs from it."""
+        current = decision.target.revision if decision.target else None
+        if change := find_change(step.revision, current, allows_new_data=step.allows_new_data):
             self._stop(self._target, step.path, change)
         if step.source and (change := find_change(step.source, decision.znode.revision)):
             self._stop(source, step.path, change)
@@ -635,9 +645,14 @@ class Transfer(SubtreeOperation):
         is_same_state = step.checksum == self._compute_checksum(decision)
         if not is_same_state and decision.acl_origin == "inherit":
             self._stop(self._target, step.path, "parent-acl-changed")
+        if is_same_state and step.allows_new_data and "data" in decision.differs:
+            self._report.counts["same"] -= decision.acl_origin != "unchanged" or not self._rules.acl
+            self._add_row(replace(decision, differs=["data"]), "rewritten")
+            return replace(decision, action="skip")
         if not is_same_state or (decision.action != step.action and not is_included):
             self._stop(source, step.path, "changed")
         self._report.counts["same"] += (decision.action == "same") - (step.action == "same")
+        return decision
 
     def _stop(self, side: Side, path: str, change: Change) -> None:
         self._applier.add_conflict(side, path, change)
@@ -647,7 +662,8 @@ class Transfer(SubtreeOperation):
         """Describe the progress, for example "Copied 412 of 500 znodes to /b"."""
         done = self._report.counts["create"] + self._report.counts["overwrite"]
         total = format_znodes(max(done, self._planned_counts["create"] + self._planned_counts["overwrite"]))
-        return f"{self._verb} {done:,} of {total} to {self._root}{self._cluster_suffix}"
+        overwrites = f" ({count:,} overwritten)" if (count := self._report.counts["overwrite"]) else ""
+        return f"{self._verb} {done:,} of {total} to {self._root}{self._cluster_suffix}{overwrites}"
 
     def _format_applied(self) -> str:
         deleted_count = self._report.counts["delete"]
@@ -834,10 +850,11 @@ class Transfer(SubtreeOperation):
         reasons = [f"{counts[reason]:,} {label}" for reason, label in SKIP_REASON_LABELS.items() if counts[reason]]
         notes = f" {format_znodes(counts.total(), 'is', 'are')} skipped ({', '.join(reasons)})." if reasons else ""
         if different_count := self._report.counts["different"]:
-            paths = ", ".join(self._first_different_paths) + (", …" if different_count > MAX_NAMED_ZNODES else "")
-            notes += f" {format_znodes(different_count, 'remains', 'remain')} different from the source: {paths}."
+            subject = format_znodes(different_count, "remains", "remain")
+            notes += f" {subject} different from the source{self._name_znodes('different')}."
         if self._unlisted_count:
             notes += f" This omits {format_znodes(self._unlisted_count)} that Zooscope cannot list."
         if extra_count := self._report.counts["extra"]:
-            notes += f" This keeps {format_znodes(extra_count, 'that is', 'that are')} not in the source."
+            subject = format_znodes(extra_count, "that is", "that are")
+            notes += f" This keeps {subject} not in the source{self._name_znodes('extra')}."
         return notes + format_skipped(self._retained_extra_counts)

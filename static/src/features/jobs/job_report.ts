@@ -42,6 +42,7 @@ const DIFFERENCE_STATUSES: Record<string, { sign: string; label: string; applied
   delete: { sign: "−", label: "to delete", appliedLabel: "deleted" },
   overwrite: { sign: "~", label: "to overwrite", appliedLabel: "overwritten" },
   different: { sign: "≠", label: "different, but kept" },
+  rewritten: { sign: "≠", label: "written since the preview, and kept" },
   create: { sign: "+", label: "to create", appliedLabel: "created" },
   changed: { sign: "~", label: "changed" },
   created: { sign: "+", label: "created" },
@@ -90,6 +91,7 @@ const SECTION_STATUSES = new Set([
   "delete",
   "overwrite",
   "different",
+  "rewritten",
   "extra",
 ]);
 

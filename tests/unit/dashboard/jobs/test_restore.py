@@ -77,6 +77,39 @@ async def test_excluded_znode_may_change_and_its_descendants_are_restored() -> N
     assert [item.data async for item in BridgeClient(tree).iterate_items("/a")] == [b"beat", b"old"]
 
 
+@pytest.mark.parametrize(
+    ("operations", "conflict"),
+    [
+        ([], None),
+        ([Operation("acl", "/a/beat", acl=READ_ONLY, version=0)], "acl-changed"),
+        ([Operation("delete", "/a/beat", version=1)], "deleted"),
+        ([Operation("delete", "/a/beat", version=1), Operation("create", "/a/beat", acl=list(OPEN_ACL))], "recreated"),
+    ],
+)
+async def test_only_new_data_in_an_identical_znode_is_no_conflict(
+    operations: list[Operation], conflict: str | None
+) -> None:
+    tree = TreeWithHistory()
+    tree.past = replace(tree.past, entries=[ENTRY, replace(ENTRY, path="/a/beat")])
+    await make_restore(tree).run()
+    tree.past = replace(tree.past, entries=[*tree.past.entries, replace(ENTRY, path="/a/lost")])
+    job = make_restore(tree)
+    await job.plan()
+    for operation in (Operation("set", "/a/beat", b"new", version=0), *operations):
+        await BridgeClient(tree).apply([operation], atomic=False)
+    if conflict:
+        assert await failure_code(job.run()) == "wrong-version"
+        assert job.conflicts == {"beat": conflict}
+        return
+    report = (await job.run()).report
+    assert [(row["path"], row["status"]) for row in report["differences"]] == [
+        ("beat", "rewritten"),
+        ("lost", "create"),
+    ]
+    assert report["counts"]["same"] == 1
+    assert [item.data async for item in BridgeClient(tree).iterate_items("/a")] == [b"old", b"new", b"old"]
+
+
 async def test_uncertain_acl_is_masked_counted_separately_and_applied_only_by_choice() -> None:
     tree = TreeWithHistory()
     await make_restore(tree).run()
