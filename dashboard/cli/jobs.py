@@ -25,7 +25,9 @@ from dashboard.cli.output import (
     confirm,
     format_acl,
     format_time,
+    format_zoned_time,
     is_json,
+    localize_times,
     note,
     warn_if_stale,
     write_json,
@@ -57,6 +59,8 @@ OBSTACLES = {
     "admins only.",
 }
 
+UNDECIDED_OVERWRITE = "Some znodes differ. Use --existing overwrite to replace them, or --existing skip to keep them."
+
 INCOMPLETE = "The result is incomplete, because Zooscope cannot read some znodes or has no record of them."
 
 # Clearer names for some values of `dashboard.jobs.transfer.Difference`.
@@ -72,7 +76,7 @@ ANY_LOCATION = Location(allows_file=True)
 
 
 class JobError(click.ClickException):
-    """``job`` has ended without completing."""
+    """``job`` has ended without completing, or is a dry run that cannot be applied."""
 
     def __init__(self, message: str, job: Json) -> None:
         super().__init__(message)
@@ -130,7 +134,7 @@ def _run_once(api: Api, endpoint: str, parameters: Json, file: BinaryIO | None) 
         if job and job["state"] != "done":
             restore_offers.write_continuation(api, job)
     problem = job.get("problem", {})
-    message = " ".join(filter(None, (job["message"], problem.get("message"), problem.get("hint"))))
+    message = localize_times(" ".join(filter(None, (job["message"], problem.get("message"), problem.get("hint")))))
     if interrupts:
         note(message)
         raise click.Abort
@@ -157,6 +161,18 @@ def review_and_run(api: Api, endpoint: str, request: Json, target: Znode, file: 
     _review(api, dry_run, target, lambda: run(api, endpoint, request | {"dry_run_id": dry_run["id"]}, file))
 
 
+def review_restore(api: Api, request: Json, target: Znode) -> None:
+    """Like `review_and_run`, but on a terminal, ask for the choices that a restore needs."""
+    while True:
+        try:
+            return review_and_run(api, "/restore", request, target)
+        except JobError as error:
+            can_ask = sys.stdin.isatty() and not options.get_flags().yes
+            if not (can_ask and (changes := restore_offers.ask_for_new_plan(error.job))):
+                raise
+            request |= changes
+
+
 def _review(api: Api, dry_run: Json, target: Znode, apply: Callable[[], Json]) -> None:
     """Show a finished dry run, and apply it if the user agrees. Raise an error if it cannot be applied."""
     flags = options.get_flags()
@@ -168,6 +184,8 @@ def _review(api: Api, dry_run: Json, target: Znode, apply: Callable[[], Json]) -
         note(f"ACL to {action}: {format_acl(dry_run['parameters']['acl'])}")
     has_writes = any(map(counts.get, WRITE_STATUSES))
     obstacles = [advice for status, advice in OBSTACLES.items() if counts.get(status)]
+    if counts.get("conflict") and dry_run["parameters"].get("existing") == "fail":
+        obstacles[0] = UNDECIDED_OVERWRITE
     if plan.get("obstacle") and not obstacles:
         obstacles = [plan["obstacle"]["message"], plan["obstacle"].get("hint", "")]
     if flags.dry_run or not (obstacles or has_writes):
@@ -177,22 +195,22 @@ def _review(api: Api, dry_run: Json, target: Znode, apply: Callable[[], Json]) -
             cluster = f" --cluster {api.cluster}" if api.cluster else ""
             command = f"{CLI_COMMAND} jobs apply {dry_run['id']}{cluster}"
             command += " --file FILE" if plan["needs_file"] else ""
-            note(f"To apply it until {format_time(plan['expires_at'])}, run: {command}")
+            note(f"To apply it until {format_zoned_time(plan['expires_at'])}, run: {command}")
     elif obstacles:
         write_differences(dry_run, sys.stderr, PREVIEW_ROWS)
         _write_warnings(dry_run)
-        note(dry_run["message"])
+        note(localize_times(dry_run["message"]))
         restore_offers.write_alternatives(api, dry_run)
     else:
         if not flags.yes:
             write_differences(dry_run, sys.stderr, PREVIEW_ROWS)
         _write_warnings(dry_run)
         restore_offers.write_alternatives(api, dry_run)
-        approve(target, dry_run, dry_run["message"])
+        approve(target, dry_run, localize_times(dry_run["message"]))
         job = apply()
-        write_result(job, job["message"])
+        write_result(job, job["message"] if is_json() else localize_times(job["message"]))
     if obstacles:
-        raise click.ClickException(" ".join(obstacles))
+        raise JobError(" ".join(obstacles), dry_run)
     if counts.get("refused"):
         raise click.ClickException("Some ACLs cannot be changed.")
     if job["report"].get("incomplete"):
@@ -205,7 +223,7 @@ def _write_report(job: Json) -> None:
         write_json(job)
     else:
         write_differences(job, sys.stdout)
-        note(job["message"])
+        note(localize_times(job["message"]))
     _write_warnings(job)
 
 
@@ -230,7 +248,7 @@ def write_differences(job: Json, file: TextIO, limit: int = sys.maxsize, only: s
             details += ["source"] if row.get("source") else []
             if "mtimes" in row:
                 in_file, in_cluster = (
-                    format_time(time_ms or None) or "at an unknown time" for time_ms in row["mtimes"]
+                    format_zoned_time(time_ms) if time_ms else "at an unknown time" for time_ms in row["mtimes"]
                 )
                 details.append(f" written {in_file} in the file and {in_cluster} in the cluster")
             rows.append((row["status"], posixpath.join(root, row["path"]) if row["path"] else root, ",".join(details)))
@@ -254,7 +272,7 @@ def list_jobs() -> None:
             job["kind"] + (" (dry run)" if job["parameters"].get("dry_run") else ""),
             job["path"],
             job["state"],
-            job["message"],
+            localize_times(job["message"]),
         )
         for job in recent_jobs
     )
@@ -328,16 +346,16 @@ def diff(left: Znode, right: Znode | ExportFile | None, since: int | None, until
     return 0
 
 
-def transfer_options(existing: str) -> Callable[[Callable[..., None]], Callable[..., None]]:
-    """Add the options of `dashboard.jobs.transfer.TransferRules`, with this default for ``--existing``."""
+def transfer_options(default_existing: str) -> Callable[[Callable[..., None]], Callable[..., None]]:
+    """Add the options of `dashboard.jobs.transfer.TransferRules`, where ``default_existing`` describes a default."""
 
     def add(function: Callable[..., None]) -> Callable[..., None]:
         for flag, choices, default, subject in (
             ("--ephemerals", ["skip", "persistent"], "skip", "ephemeral znodes"),
-            ("--existing", ["overwrite", "skip", "fail"], existing, "znodes that exist and differ"),
+            ("--existing", ["overwrite", "skip", "fail"], default_existing, "znodes that exist and differ"),
         ):
             summary = f"What to do with {subject}.  [default: {default}]"
-            function = click.option(flag, type=click.Choice(choices), default=default, help=summary)(function)
+            function = click.option(flag, type=click.Choice(choices), help=summary)(function)
         summary = "Write private data even under an ACL that has more readers than the source's."
         function = click.option("--expose-data", is_flag=True, help=summary)(function)
         summary = "For existing znodes: apply the source's ACL even if it grants more, or keep theirs."
@@ -356,7 +374,7 @@ def transfer_options(existing: str) -> Callable[[Callable[..., None]], Callable[
 @options.at
 @click.option("--delete", is_flag=True, help="Delete the znodes that exist only at the destination.")
 @click.option("--include-changes", is_flag=True, help="Also copy what changes at the source after the preview.")
-@transfer_options("overwrite")
+@transfer_options("overwrite, but with --at, ask")
 def cp(
     source: Znode | ExportFile,
     destination: Znode | ExportFile,
@@ -373,7 +391,7 @@ def cp(
         raise click.UsageError("--include-changes does not apply to a file, or with --at.")
     if isinstance(destination, Znode):
         announce_cluster(destination.cluster)
-    live_rules = rules | {"parents": True, "delete_extra": delete or None}
+    live_rules = rules | {"existing": rules["existing"] or "overwrite", "parents": True, "delete_extra": delete or None}
     match source, destination:
         case Znode(), ExportFile(name) if not (delete or options.get_flags().dry_run):
             _export(source, Path(name), at=at, acl=rules["acl"])
@@ -392,7 +410,7 @@ def cp(
             }
             review_and_run(Api(cluster), "/copy", request, destination)
         case Znode(cluster, path), Znode(other_cluster, to) if cluster == other_cluster and not delete:
-            review_and_run(Api(cluster), "/restore", {"path": path, "to": to, "at": at, **rules}, destination)
+            review_restore(Api(cluster), {"path": path, "to": to, "at": at, **rules}, destination)
         case _:
             raise click.UsageError(
                 "At most one side can be a file. --at copies from a cluster to a file or to the same cluster, without "

@@ -9,7 +9,7 @@ import re
 import sys
 import unicodedata
 from collections.abc import Iterable, Sequence
-from datetime import datetime
+from datetime import UTC, datetime
 from typing import TextIO
 
 import click
@@ -95,6 +95,24 @@ def format_time(time_ms: float | None) -> str | None:
     if time_ms is None:
         return None
     return datetime.fromtimestamp(time_ms / 1000).isoformat(timespec="milliseconds")  # noqa: DTZ006
+
+
+def format_zoned_time(time_ms: float, timespec: str = "milliseconds") -> str:
+    """Format a local time with its offset from UTC."""
+    local = datetime.fromtimestamp(time_ms / 1000, UTC).astimezone()
+    return local.isoformat(timespec=timespec).replace("+00:00", "Z")
+
+
+def localize_times(message: str) -> str:
+    """Convert the times in a job's message, which are in UTC, because the server does not know the user's zone."""
+
+    def convert(match: re.Match[str]) -> str:
+        try:
+            return format_zoned_time(datetime.fromisoformat(match[0]).timestamp() * 1000, "seconds")
+        except (ValueError, OverflowError):  # It is part of a znode's name.
+            return match[0]
+
+    return re.sub(r"(?<= )\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ", convert, message)
 
 
 def format_decoded(decoded: Json) -> str:

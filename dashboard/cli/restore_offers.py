@@ -1,10 +1,13 @@
-"""Print the commands with which a restore can continue. Each names a change ID, because a time such as 2h moves."""
+"""Offer the ways in which a restore can continue. Each names a change ID, because a time such as 2h moves."""
 
 import posixpath
 import shlex
 
+import click
+
 from dashboard.cli.api import Api, Json
-from dashboard.cli.output import format_time, note
+from dashboard.cli.options import get_flags
+from dashboard.cli.output import format_zoned_time, localize_times, note
 from dashboard.cli.reporting import escape
 from dashboard.core.ages import format_age
 from zkbridge.model.text import format_count
@@ -14,7 +17,7 @@ from zkbridge.protocol import CLI_COMMAND
 _OPTION_DEFAULTS = {
     "before": "",
     "to": None,
-    "existing": "overwrite",
+    "existing": "fail",
     "ephemerals": "skip",
     "fallback_acl": "fail",
     "existing_acls": "fail",
@@ -48,7 +51,7 @@ def _quote(word: str) -> str:
 def format_burst(burst: Json) -> str:
     nouns = {"deleted": "deletion", "overwritten": "overwrite", "acls": "ACL change"}
     counts = ", ".join(format_count(burst[key], noun) for key, noun in nouns.items() if burst[key])
-    return f"{format_time(burst['at'])} ({format_age(burst['at'])} ago): {counts}"
+    return f"{format_zoned_time(burst['at'])} ({format_age(burst['at'])} ago): {counts}"
 
 
 def list_conflicts(job: Json) -> list[str]:
@@ -64,6 +67,7 @@ def write_alternatives(api: Api, dry_run: Json) -> None:
     if "bursts" in report:
         for warning in report.get("warnings", ()):
             note(f"Warning: {warning}")
+        note("To name a time, use --at.")
     if burst := report.get("restore_point", {}).get("burst"):
         note(f"Warning: This keeps a burst of changes just before that moment, from {format_burst(burst)}.")
         note(f"If that was part of the accident, run: {format_command(api, dry_run, before=burst['before'])}")
@@ -73,6 +77,34 @@ def write_alternatives(api: Api, dry_run: Json) -> None:
         note(f"Until an unknown time, {sentence}")
     if "uncertain_acls" in report and dry_run["parameters"]["uncertain_acls"] == "fail":
         note(f"To apply these ACLs, run: {format_command(api, dry_run, uncertain_acls='apply')}")
+        note("To keep the current ones, use --uncertain-acls ignore.")
+    if needs_overwrite_choice(dry_run):
+        note(f"To overwrite the znodes that differ, run: {format_command(api, dry_run, existing='overwrite')}")
+        note(f"To keep them, run: {format_command(api, dry_run, existing='skip')}")
+
+
+def needs_overwrite_choice(job: Json) -> bool:
+    parameters = job["parameters"]
+    is_undecided = "before" in parameters and parameters["dry_run"] and parameters["existing"] == "fail"
+    return is_undecided and bool(job.get("report", {}).get("counts", {}).get("conflict"))
+
+
+def ask_for_new_plan(job: Json) -> Json:
+    """Return the parameters to change after a restore has failed or is blocked, or nothing if there is no choice."""
+    parameters = job["parameters"]
+    same_moment = {"at": None, "before": parameters["before"]}
+    if bursts := job.get("report", {}).get("bursts"):
+        number = click.prompt("Restore to just before which burst?", type=click.IntRange(1, len(bursts)), err=True)
+        return {"before": bursts[number - 1]["before"]}
+    if needs_overwrite_choice(job) and not get_flags().dry_run:
+        subject = format_count(job["report"]["counts"]["conflict"], "znode differs", "znodes differ")
+        answer = click.prompt(f"{subject}. Overwrite, or keep?", type=click.Choice(["overwrite", "keep"]), err=True)
+        return same_moment | {"existing": "skip" if answer == "keep" else answer}
+    if not parameters["dry_run"] and (conflicts := list_conflicts(job)):
+        note(localize_times(job["message"]))
+        if click.confirm("Review a new plan that leaves out the znodes that changed?", err=True):
+            return same_moment | {"exclude": parameters["exclude"] + conflicts}
+    return {}
 
 
 def write_continuation(api: Api, job: Json) -> None:

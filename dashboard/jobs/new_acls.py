@@ -32,7 +32,7 @@ _WARNINGS: dict[Concern, str] = {
 
 OUTDATED_DIGEST_WARNING = (
     "A recorded ACL has an outdated password digest for Zooscope's own user. The old password would work again, and "
-    "the current one may not. To give new znodes their parent's ACL instead, exclude ACLs (--no-acl)."
+    "the current one may not. To give new znodes their parent's ACL instead, exclude ACLs."
 )
 
 

@@ -41,7 +41,7 @@ RESTORE_POINT_IS_AMBIGUOUS = ErrorInfo(
 ACLS_ARE_UNCERTAIN = ErrorInfo(
     "bad-acl",
     "Some recorded ACLs were replaced at an unknown time, so they may predate a secret.",
-    "Review them, and then apply or ignore them (--uncertain-acls).",
+    "Review them, and then apply or ignore them.",
 )
 
 
@@ -102,7 +102,7 @@ class Restore(Transfer):
         if self._reused_name_count:
             self._warnings.messages.append(
                 f"This leaves out {format_znodes(self._reused_name_count)} whose sequence number now belongs to a "
-                "newer znode. To get the old data, restore to another path (--to)."
+                "newer znode. To get the old data, restore to another path."
             )
         if source.before_missed_write:
             self._report.fields["before_missed_write"] = source.before_missed_write

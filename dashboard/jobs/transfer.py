@@ -785,7 +785,8 @@ class Transfer(SubtreeOperation):
         path = join_path(self._root, first.znode.path)
         others_note = f", and {format_with_verb(others, 'more is', 'more are')} in conflict" if others else ""
         message = f"{path} {CONFLICT_LABELS[first.differs[-1]]}{others_note}. Nothing was changed."
-        return ErrorInfo("exists", message, "Review the differences, then choose skip or overwrite.")
+        choices = "overwrite them, or to keep them" if self._rules.existing == "fail" else "keep the existing znodes"
+        return ErrorInfo("exists", message, f"Review the differences, then choose to {choices}.")
 
     def _get_acl_error(self) -> ErrorInfo | None:
         if (first := self._first_decisions.get("no-acl")) is None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from pathlib import Path
@@ -51,7 +52,7 @@ def test_opened_acls_are_restored_only_by_choice(cli: Client, zk: KazooClient) -
     counts = cli.json(f"{restore} --dry-run", 2)["report"]["counts"]
     assert (counts["same"], counts["unknown-acl"]) == (0, ZNODE_COUNT)
     cli.text(f"{restore} -y", 2)
-    assert cli.json(f"{restore} --uncertain-acls apply -y")["done"] == ZNODE_COUNT
+    assert cli.json(f"{restore} --uncertain-acls apply --existing overwrite -y")["done"] == ZNODE_COUNT
     assert read_subtree(zk, "/app") == original
 
 
@@ -67,12 +68,31 @@ def test_opened_acl_of_one_leaf_is_noticed(cli: Client, zk: KazooClient, names_t
     assert read_subtree(zk, "/app") == original
 
 
-def test_terminal_asks_for_a_burst_and_offers_to_leave_out_a_conflict(cli: Client, zk: KazooClient) -> None:
+@pytest.mark.parametrize("line", ["restore /app", "cp /app /app"])
+def test_counter_is_set_back_only_by_choice(cli: Client, zk: KazooClient, line: str) -> None:
+    moment = datetime.now(UTC).isoformat()
     zk.delete("/app/1")
+    zk.set("/app/2", b"advanced")
+    cli.environment["TZ"] = "IST-5:30"
+    refusal = cli.run(f"{line} --at {moment} -y")
+    assert (refusal.returncode, zk.exists("/app/1")) == (2, None)
+    overwrite, keep = re.findall(r"run: .*?zooscope (.*)", refusal.stderr.decode())
+    result = cli.text(f"{keep} -y")
+    assert [zk.get(f"/app/{number}")[0] for number in (1, 2)] == [b"/app/1", b"advanced"]
+    assert all("+05:30" in output for output in (refusal.stderr.decode(), result))
+    assert "(1 overwritten)" in cli.text(f"{overwrite} -y")
+    assert zk.get("/app/2")[0] == b"/app/2"
+
+
+def test_terminal_asks_for_each_choice_and_offers_to_leave_out_a_conflict(cli: Client, zk: KazooClient) -> None:
+    zk.delete("/app/1")
+    zk.set("/app/2", b"wrong")
     command = Command(cli.home, "restore", "/app", terminal=True, program=ZOOSCOPE)
     try:
         command.wait_for_output("which burst?")
         command.type("1\n")
+        command.wait_for_output("Overwrite, or keep?")
+        command.type("overwrite\n")
         command.wait_for_output("Apply this")
         zk.set("/app/2", b"heartbeat")
         command.type("y\n")
