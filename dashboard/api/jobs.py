@@ -132,6 +132,12 @@ class Report(Message, frozen=True):
     counter_reset_count: int = 0
     # What to consider first, such as what the application that owns the znodes says about changing them.
     warnings: list[str] = []
+    # For the dry run of a copy, move, import, upload or restore: what it would do, in one sentence.
+    summary: str = ""
+    # For the same dry runs: what the rows do not show.
+    remarks: str = ""
+    # For the same dry runs: the number of existing znodes that differ, whatever happens to them.
+    differing_count: int = 0
     # For a dry run: one sentence for each ACL that new znodes would inherit.
     inherited_acls: list[str] = []
     # For a job that applies a dry run: the zxid of the last transaction before the job started.

@@ -84,9 +84,10 @@ def write_alternatives(api: Api, dry_run: Json) -> None:
 
 
 def needs_overwrite_choice(job: Json) -> bool:
-    parameters = job["parameters"]
-    is_undecided = "before" in parameters and parameters["dry_run"] and parameters["existing"] == "fail"
-    return is_undecided and bool(job.get("report", {}).get("counts", {}).get("conflict"))
+    report = job.get("report", {})
+    if "restore_point" not in report or not report["counts"].get("conflict"):
+        return False
+    return bool(job["parameters"]["dry_run"] and job["parameters"]["existing"] == "fail")
 
 
 def ask_for_new_plan(job: Json) -> Json:

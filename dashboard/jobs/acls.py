@@ -60,7 +60,8 @@ class AclChange(SubtreeOperation):
             self._on_checked(1)
         self._summary.notes = _format_warnings(admin_access_counts, unlisted_count)
         counts = self._report.counts
-        message = f"The ACL of {format_znodes(counts['overwrite'])} would be changed; {counts['same']:,} already match."
+        message = f"The ACL of {format_znodes(counts['overwrite'])}" if counts["overwrite"] else "No ACL"
+        message += f" would be changed; {counts['same']:,} already match." if counts["same"] else " would be changed."
         if error := self._first_error:
             message += f" {counts['refused']:,} cannot be changed. {error.message} {error.hint}".rstrip()
         return message

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any
 
 import msgspec
@@ -25,6 +26,14 @@ from zkbridge.protocol.base import ErrorInfo
 PROGRESS_INTERVAL_ZNODES = 100
 
 DIFF_STATUSES = ("same", "only-left", "only-right", "differs")
+
+DIFF_PREDICATES = {
+    "differs": ("differs", "differ"),
+    "only-left": ("is only on the left", "are only on the left"),
+    "only-right": ("is only on the right", "are only on the right"),
+    "unreadable": ("is unreadable", "are unreadable"),
+    "same": ("is identical", "are identical"),
+}
 
 
 class SubtreeDiff:
@@ -124,12 +133,16 @@ class SubtreeDiff:
         counts = self._report.counts
         if counts["same"] == self._report.total:
             return f"No differences in {format_znodes(counts['same'])}."
-        differ = format_znodes(counts["differs"], "differs", "differ")
-        left = format_with_verb(counts["only-left"], "is", "are")
-        right = f"{counts['only-right']:,}"
-        same = format_with_verb(counts["same"], "is", "are")
-        unreadable = f", {counts['unreadable']:,} unreadable" if counts["unreadable"] else ""
-        return f"{differ}, {left} only on the left, {right} only on the right{unreadable}; {same} identical."
+        return _format_counts(counts, DIFF_PREDICATES)
+
+
+def _format_counts(counts: Mapping[str, int], predicates: Mapping[str, tuple[str, str]]) -> str:
+    """Return a sentence such as "2 znodes differ, 1 is identical.", without the counts that are zero."""
+    parts: list[str] = []
+    for status, forms in predicates.items():
+        if counts[status]:
+            parts.append((format_with_verb if parts else format_znodes)(counts[status], *forms))
+    return f"{', '.join(parts)}."
 
 
 HISTORY_DIFF_STATUSES = ("created", "changed", "deleted")
@@ -214,5 +227,4 @@ class HistoryDiff:
     def _format_summary(self) -> str:
         if not self._report.total:
             return "No recorded differences."
-        created, changed, deleted = (self._report.counts[kind] for kind in HISTORY_DIFF_STATUSES)
-        return f"{format_znodes(created)} created, {changed:,} changed, {deleted:,} deleted."
+        return _format_counts(self._report.counts, {status: (status, status) for status in HISTORY_DIFF_STATUSES})

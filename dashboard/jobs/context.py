@@ -401,6 +401,8 @@ _SECTIONS = {
     )
 }
 
+_DRY_RUN_FIELDS = ("plan", "summary", "remarks", "differing_count", "inherited_acls")
+
 # The number of rows of a section that earlier sections cannot displace.
 RESERVED_ROWS = 20
 
@@ -466,7 +468,7 @@ class Report:
         for status, count in report["counts"].items():
             self.counts[status] = 0 if status in without else count
         self._is_truncated = report["truncated"]
-        self.fields = {name: value for name, value in report.items() if name not in ("plan", "inherited_acls")}
+        self.fields = {name: value for name, value in report.items() if name not in _DRY_RUN_FIELDS}
 
     def serialize(self, *statuses: str) -> dict[str, Any]:
         """Serialize the report. The counts include every status in ``statuses``, even if no znode has that status."""

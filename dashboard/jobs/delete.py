@@ -40,9 +40,9 @@ class Deletion(SubtreeOperation):
             ephemeral_count += sum(item.kind == "ephemeral" for item in items)
             self._on_checked(len(items))
         size = "1 byte" if size_bytes == 1 else f"{size_bytes:,} bytes"
+        details = f"{size}, {ephemeral_count:,} ephemeral" if ephemeral_count else size
         message = (
-            f"{format_znodes(self._report.counts['delete'])} ({size}, "
-            f"{ephemeral_count:,} ephemeral) would be deleted, including {self._root}."
+            f"{format_znodes(self._report.counts['delete'])} ({details}) would be deleted, including {self._root}."
         )
         if self._deletes_changed:
             message += " Znodes that are created or changed after this dry run would be deleted too."

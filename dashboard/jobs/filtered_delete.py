@@ -177,7 +177,7 @@ class FilteredDeletion(SubtreeOperation):
         if self._unlisted_count or not self._is_unlisted_count_known:
             unlisted = format_znodes(self._unlisted_count) if self._is_unlisted_count_known else "everything"
             self._summary.notes += f" Zooscope is not allowed to list {unlisted} under {self._root}."
-        deleted = format_znodes(self._report.counts["delete"])
+        deleted = format_znodes(count) if (count := self._report.counts["delete"]) else "No znode"
         return f"{deleted} would be deleted.{self._format_restorable(history.error)}"
 
     async def _apply(self) -> None:

@@ -58,8 +58,8 @@ class Move(Transfer):
             return obstacle
         return ErrorInfo("exists", "Nothing can be moved.", f"Diff {self._origin.root} against {self._root}.")
 
-    def _format_notes(self) -> str:
-        notes = super()._format_notes()
+    def _format_remarks(self) -> str:
+        notes = super()._format_remarks()
         if remaining_count := self._source_count - self._report.counts["delete"]:
             notes += f" {format_znodes(remaining_count, 'remains', 'remain')} at {self._origin.root}."
         return notes
@@ -78,7 +78,7 @@ class Move(Transfer):
     def _format_applied(self) -> str:
         deleted_count = self._report.counts["delete"]
         if not deleted_count or deleted_count < self._planned_counts["delete"]:
-            return f"{self._format_written()}; deleted {deleted_count:,} at {self._origin.root}"
+            return f"{self._format_written()}; deleted {f'{deleted_count:,}' if deleted_count else 'nothing'} at {self._origin.root}"
         return (
             f"Moved {format_znodes(deleted_count)} to {self._root}{' in one transaction' if self._was_atomic else ''}"
         )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Collection, Sequence
+from collections.abc import AsyncIterator, Collection
 from typing import Literal
 
 import msgspec
@@ -16,7 +16,6 @@ from dashboard.jobs.sources import HistorySource
 from dashboard.jobs.subtree import ZnodeItem, is_unknown_acl, join_path
 from dashboard.jobs.transfer import Decision, Transfer, TransferRules
 from zkbridge.protocol.base import ErrorInfo
-from zkbridge.protocol.editing import Operation
 from zkbridge.protocol.history import FoundRestorePoint, RestorePoint
 from zkbridge.protocol.znodes import get_sequence_number
 
@@ -108,7 +107,7 @@ class Restore(Transfer):
             self._report.fields["before_missed_write"] = source.before_missed_write
         if uncertain := [f"{self._uncertain.format(key)} had {key}." for key in self._uncertain.counts]:
             self._report.fields["uncertain_acls"] = uncertain
-        return message
+        return f"This restores the state of {self._format_restore_point()}. {message}"
 
     async def _iterate_pairs(self) -> AsyncIterator[tuple[ZnodeItem | None, ZnodeItem | None]]:
         async for source, target in super()._iterate_pairs():
@@ -165,20 +164,17 @@ class Restore(Transfer):
     def _format_restore_point(self) -> str:
         return f"{format_utc(self._restore_point.at)}, {format_age(self._restore_point.at)} ago"
 
-    def _format_dry_run(self, parent_operations: Sequence[Operation]) -> str:
-        return (
-            f"This restores the state of {self._format_restore_point()}. {super()._format_dry_run(parent_operations)}"
-        )
-
     def _format_applied(self) -> str:
         return f"{super()._format_applied()}, as of {self._format_restore_point()}"
 
+    def _format_remarks(self) -> str:
+        remarks = super()._format_remarks()
+        if count := self._unknown_acl_count:
+            remarks += f" The earlier ACL of {format_znodes(count)} is unknown, so the current one stays."
+        return remarks
+
     def _format_notes(self) -> str:
         notes = super()._format_notes()
-        if self._unknown_acl_count:
-            notes += (
-                f" The earlier ACL of {format_znodes(self._unknown_acl_count)} is unknown, so the current one stays."
-            )
         for start_ms, end_ms in self._restore_point.gaps:
             notes += (
                 f" The state may have changed unseen in the gap from {format_utc(start_ms)} to {format_utc(end_ms)}."

@@ -27,6 +27,7 @@ from dashboard.jobs.context import (
     format_with_verb,
     format_znodes,
     is_system_path,
+    shorten,
 )
 from dashboard.jobs.new_acls import AclReview, Exposure, ParentAcl, find_exposures, may_remove_reader
 from dashboard.jobs.operation import SubtreeOperation
@@ -301,6 +302,17 @@ def _is_same_kind(left: ZnodeItem, right: ZnodeItem) -> bool:
 
 PLAN_STATUSES = ("create", "overwrite", "same", "skip", "conflict")
 
+PLAN_VERBS = {
+    "overwrite": "overwrites",
+    "delete": "deletes",
+    "create": "creates",
+    "different": "keeps",
+    "skip": "skips",
+}
+
+# These block a plan.
+UNDECIDED_STATUSES = ("conflict", "no-acl", "wider-acl", "exposed")
+
 EXPOSURE_HINTS: dict[Exposure, str] = {
     "wider-acl": "Choose whether to apply the source's ACLs, or to keep those of existing znodes (existing_acls).",
     "exposed": "Choose to expose the data (expose_data), or leave those znodes out of a restore (exclude). Protecting "
@@ -389,7 +401,7 @@ class Transfer(SubtreeOperation):
         self._parent_writes: list[Write] = []
         # The remaining attributes serve the dry run.
         self._acls = AclReview()
-        self._first_new_paths: list[str] = []
+        self._differing_count = 0
         self._largest_op: tuple[int, Operation | None] = (0, None)
         self._added_bytes = 0
         self._source_count = 0
@@ -449,8 +461,22 @@ class Transfer(SubtreeOperation):
         self._report.fields |= counters.report()
         self._summary.parent_count = len(parent_operations)
         self._summary.obstacle = self._find_obstacle()
-        self._summary.notes = self._format_notes() + counters.format_warning()
-        return self._format_dry_run(parent_operations)
+        self._summary.notes = self._format_notes() + self._format_remarks() + counters.format_warning()
+        # The root itself does not count, because it is common to any source and destination.
+        common_count = self._source_count - self._report.counts["create"] - 1
+        if self._delete_extra and self._report.counts["delete"] and not common_count:
+            self._warnings.messages.append(
+                f"The source has nothing in common with {self._root}, so it would replace the contents. Check both paths."
+            )
+        summary = self._format_summary()
+        remarks = self._format_plan_remarks(parent_operations)
+        self._report.fields |= {
+            "summary": shorten(summary),
+            "remarks": shorten(remarks + self._format_remarks()).strip(),
+            "differing_count": self._differing_count,
+        }
+        error = self._get_acl_error()
+        return summary + remarks + (f" {error.message} {error.hint}" if error else "")
 
     async def _plan_znode(self, decision: Decision) -> None:
         znode = decision.znode
@@ -458,10 +484,10 @@ class Transfer(SubtreeOperation):
         self._source_root = self._source_root or znode
         if decision.action == "create":
             self._check_path_length(znode.path)
-            if len(self._first_new_paths) < MAX_NAMED_ZNODES:
-                self._first_new_paths.append(join_path(self._root, znode.path))
         if decision.action == "skip":
             self._skip_counts[decision.differs[0] if len(decision.differs) == 1 else ""] += 1
+        elif decision.target and decision.differs:
+            self._differing_count += 1
         self._unlisted_count += znode.unlisted
         if znode.unlisted or (znode.unreadable and znode.kind != "ephemeral"):
             self._report.is_incomplete = True
@@ -810,52 +836,57 @@ class Transfer(SubtreeOperation):
         )
         return ErrorInfo(code, format_uncopyable_acls(count, reason), FALLBACK_ACL_HINT)
 
-    def _format_planned_counts(self) -> str:
+    def _format_summary(self) -> str:
+        """Describe the plan in one sentence, such as "Overwrites 4 znodes and skips 1 in /config"."""
         counts = self._report.counts
-        conflicts = f", {format_with_verb(counts['conflict'], 'is', 'are')} in conflict"
-        deletions = f" and {counts['delete']:,} deleted" if "delete" in counts else ""
-        return (
-            f"{format_znodes(counts['create'])} would be created{self._cluster_suffix}, "
-            f"{counts['overwrite']:,} overwritten{deletions}; "
-            f"{format_with_verb(counts['same'], 'is', 'are')} identical, "
-            f"{counts['skip']:,} would be skipped{'' if counts['different'] else conflicts}."
-        )
+        place = f"in {self._root}{self._cluster_suffix}"
+        deletes_source = self._deleted_side.is_source
+        verbs = {status: verb for status, verb in PLAN_VERBS.items() if counts[status]}
+        if deletes_source:
+            verbs.pop("delete", None)
+        phrases = [
+            f"{verb} {f'{counts[status]:,}' if index else format_znodes(counts[status])}"
+            for index, (status, verb) in enumerate(verbs.items())
+        ]
+        listed = " and ".join(filter(None, [", ".join(phrases[:-1]), *phrases[-1:]]))
+        clauses = [f"{listed} {place}"] if phrases else []
+        if deletes_source and counts["delete"]:
+            subject = f"{counts['delete']:,}" if clauses else format_znodes(counts["delete"])
+            clauses.append(f"deletes {subject} in {self._deleted_side.root}")
+        if count := sum(counts[status] for status in UNDECIDED_STATUSES):
+            subject = f"{count:,}" if clauses else f"{format_znodes(count)} {place}"
+            clauses.append(f"{subject} {'needs' if count == 1 else 'need'} a choice")
+        sentence = ", and ".join(clauses) or f"changes nothing {place}"
+        return f"{sentence[0].upper()}{sentence[1:]}."
 
-    def _format_dry_run(self, parent_operations: Sequence[Operation]) -> str:
-        message = self._format_planned_counts()
+    def _format_plan_remarks(self, parent_operations: Sequence[Operation]) -> str:
+        """Like `_format_remarks`, but only for the dry run."""
+        remarks = ""
+        if same_count := self._report.counts["same"]:
+            remarks += f" {format_znodes(same_count, 'is', 'are')} identical."
         if (since := self._stale_since) is not None:
-            message = f"The file has the state of {format_utc(since)}, {format_age(since)} ago. {message}"
+            remarks += f" The file has the state of {format_utc(since)}, {format_age(since)} ago."
         if self._include_changes:
-            message += " Later changes to the source would be copied too"
-            message += ", even over identical znodes." if self._rules.existing == "overwrite" else "."
+            remarks += " Later changes to the source would be copied too"
+            remarks += ", even over identical znodes." if self._rules.existing == "overwrite" else "."
         if parent_operations:
-            parents = ", ".join(op.path for op in parent_operations)
-            message += f" Missing parents would also be created: {parents}."
-        if self._first_new_paths:
-            message += f" First new znodes: {', '.join(self._first_new_paths)}."
-        if error := self._get_acl_error():
-            message += f" {error.message} {error.hint}"
-        if blocked_count := sum(self._report.counts[exposure] for exposure in EXPOSURE_HINTS):
-            message += f" {format_znodes(blocked_count, 'needs', 'need')} a choice about ACLs."
-        # The root itself does not count, because it is common to any source and destination.
-        common_count = self._source_count - self._report.counts["create"] - 1
-        if self._delete_extra and self._report.counts["delete"] and not common_count:
-            message += (
-                f" The source has nothing in common with {self._root}, so it would replace the contents. "
-                "Check both paths."
-            )
-        return message
+            remarks += f" Missing parents would also be created: {', '.join(op.path for op in parent_operations)}."
+        return remarks
 
     def _format_notes(self) -> str:
+        """Summarize the rows that are not written, for the messages of both jobs."""
         counts = self._skip_counts
         reasons = [f"{counts[reason]:,} {label}" for reason, label in SKIP_REASON_LABELS.items() if counts[reason]]
         notes = f" {format_znodes(counts.total(), 'is', 'are')} skipped ({', '.join(reasons)})." if reasons else ""
         if different_count := self._report.counts["different"]:
             subject = format_znodes(different_count, "remains", "remain")
             notes += f" {subject} different from the source{self._name_znodes('different')}."
-        if self._unlisted_count:
-            notes += f" This omits {format_znodes(self._unlisted_count)} that Zooscope cannot list."
         if extra_count := self._report.counts["extra"]:
             subject = format_znodes(extra_count, "that is", "that are")
             notes += f" This keeps {subject} not in the source{self._name_znodes('extra')}."
         return notes + format_skipped(self._retained_extra_counts)
+
+    def _format_remarks(self) -> str:
+        """Say what the rows of the report do not show, for the messages of both jobs."""
+        count = self._unlisted_count
+        return f" This omits {format_znodes(count)} that Zooscope cannot list." if count else ""

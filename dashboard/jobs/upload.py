@@ -117,8 +117,8 @@ class DirectoryUpload(Transfer):
         error = super()._get_conflict_error()
         return error and replace(error, hint="Remove the files in conflict. A dry run lists them.")
 
-    def _format_notes(self) -> str:
-        message = super()._format_notes()
+    def _format_remarks(self) -> str:
+        message = super()._format_remarks()
         if ignored_count := self._zip.ignored_count:
             message += f" {format_with_verb(ignored_count, 'dot file was', 'dot files were')} ignored."
         return message

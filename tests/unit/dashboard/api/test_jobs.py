@@ -391,7 +391,7 @@ async def test_export_can_be_imported_and_diffed(operator: SignedInUser, hub: Fa
     await apply_job(operator, "/api/jobs/delete", DELETE)
     dry_run = await upload(operator, "/api/jobs/import?path=/a&dry_run=true", text)
     job = await wait_for_job(operator, dry_run.json()["job"]["id"])
-    assert job["message"].startswith("8 znodes would be created")
+    assert job["message"].startswith("Creates 8 znodes")
     assert "/a" not in hub.nodes
     job = await apply_job(operator, "/api/jobs/import?path=/a", text)
     assert job["state"] == "done"

@@ -198,7 +198,6 @@ async def test_missing_parents_inherit_acl_of_nearest_ancestor() -> None:
     message = (await make_copy(tree, "/other/x/y/z", topmost_parent="/other").plan()).message
     assert "/other/x, /other/x/y." in message
     assert tree.batches == []
-    assert "/other/x/y/z, /other/x/y/z/b, /other/x/y/z/b/c." in message
     outcome = await make_copy(tree, "/other/x/y/z", topmost_parent="/other").run()
     assert (outcome.state, nonzero_counts(outcome.report)) == ("done", {"create": 8})
     assert tree.nodes["/other/x"].acl == tree.nodes["/other/x/y"].acl == parent_acl

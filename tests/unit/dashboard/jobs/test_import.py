@@ -54,7 +54,7 @@ async def test_dry_run_reports_plan_without_writing() -> None:
     assert tree.batches == []
     assert outcome.state == "done"
     assert nonzero_counts(outcome.report) == {"create": 1, "same": 6, "conflict": 1}
-    assert "/a/b/c" in outcome.message
+    assert outcome.report["summary"] == "Creates 1 znode in /a, and 1 needs a choice."
     assert outcome.report["differences"] == [
         {"path": "e", "status": "conflict", "differs": ["data"]},
         {"path": "b/c", "status": "create"},

@@ -106,7 +106,7 @@ async def test_change_before_verification_aborts_move(monkeypatch: pytest.Monkey
     assert await failure_code(job.run()) == "wrong-version"
     assert len(tree.list_subtree("/a")) == 8
     assert len(tree.list_subtree("/moved")) == 8
-    assert numbers_in(job.operation.format_progress()) == [8, 8, 0]
+    assert numbers_in(job.operation.format_progress()) == [8, 8]
 
 
 async def test_ephemerals_remain_or_become_persistent() -> None:

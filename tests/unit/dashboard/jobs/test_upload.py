@@ -152,7 +152,7 @@ async def test_dry_run_warns_if_the_zip_has_nothing_in_common_with_the_destinati
 ) -> None:
     content = make_zip({"conf/file": b""})
     outcome = await make_upload(FakeTree("/c/file", "/c/old"), content, "/c", directory, delete_extra=True).plan()
-    assert ("nothing in common with /c" in outcome.message) == has_warning
+    assert ("nothing in common with /c" in str(outcome.report.get("warnings"))) == has_warning
 
 
 async def test_delete_extra_keeps_znode_that_was_recreated_during_the_writes() -> None:
