@@ -107,6 +107,18 @@ export function groupEntries(entries: readonly HistoryEntry[]): HistoryGroup[] {
   return groups;
 }
 
+/** Whether the history may have the znode at `root` just before `change`, as far as `entries` tell. */
+export function hasStateBefore(entries: readonly HistoryEntry[], change: RecordedChange, root: string): boolean {
+  const changes = entries.map((entry) => entry.change);
+  const index = changes.indexOf(change);
+  const newer = changes.slice(0, index + 1);
+  // The rows below the start of the history only describe the znodes that existed then.
+  if (newer.some(({ kind, from, is_archived: isArchived }) => kind === "gap" && !from && !isArchived)) return false;
+  const isOwn = ({ path }: RecordedChange) => path === root;
+  if (change.kind !== "gap") return !(change.kind === "created" && isOwn(change));
+  return newer.findLast(isOwn)?.kind !== "created" && changes.slice(index).find(isOwn)?.kind !== "deleted";
+}
+
 export function isDataWrite({ kind }: RecordedChange): boolean {
   return kind === "created" || kind === "data";
 }

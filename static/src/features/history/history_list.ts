@@ -15,7 +15,14 @@ import { formatChangeTime, timeTravelLink } from "../../playback/point_in_time";
 import { aclList } from "../../ui/acl_list";
 import type { AppComponent } from "../../ui/app_component";
 import type { HistoryController } from "./history_controller";
-import { type DiffLine, groupEntries, type HistoryEntry, type HistoryGroup, isDataWrite } from "./history_entries";
+import {
+  type DiffLine,
+  groupEntries,
+  hasStateBefore,
+  type HistoryEntry,
+  type HistoryGroup,
+  isDataWrite,
+} from "./history_entries";
 
 export const UNKNOWN_AUTHOR = "The author is unknown.";
 
@@ -85,11 +92,11 @@ function renderRevertButton(host: HistoryHost, change: RecordedChange): Template
   return renderButton(host, "Revert", () => editor.open?.(host.path, fromBase64(change.data ?? "")));
 }
 
-/** Renders a button that restores the host's subtree to just before a change. Ephemeral znodes get none. */
-export function renderRestoreButton(host: HistoryHost, change: RecordedChange | null): TemplateResult | typeof nothing {
-  const restore = host.services.znodeActions.getRestoreAction(host.path, change?.id);
+/** Renders a button that restores the host's subtree (see `getRestoreAction`). Ephemeral znodes get none. */
+export function renderRestoreButton(host: HistoryHost, label: string, changeId = ""): TemplateResult | typeof nothing {
+  const restore = host.services.znodeActions.getRestoreAction(host.path, changeId);
   if (!restore || host.znode?.kind === "ephemeral") return nothing;
-  return renderButton(host, change ? "Restore to before this" : "Restore", restore);
+  return renderButton(host, label, restore);
 }
 
 /** Returns the znode's current state. During playback, the host's `znode` is a past state, so the store is asked. */
@@ -114,6 +121,8 @@ export class HistoryList {
   constructor(
     private readonly host: HistoryHost,
     private readonly history: HistoryController,
+    /** Returns the latest changes of the znode itself, whatever the filters, or null while they are loading. */
+    private readonly getOwnEntries: () => readonly HistoryEntry[] | null,
   ) {}
 
   render(entries: readonly HistoryEntry[]): TemplateResult {
@@ -135,7 +144,7 @@ export class HistoryList {
     const oldest = group.at(-1)!.change;
     if (oldest.kind === "gap") {
       return html`${this.describeGaps(group)}
-        <div class="history-actions">${oldest.from ? renderRestoreButton(this.host, oldest) : nothing}</div>`;
+        <div class="history-actions">${oldest.from ? this.renderRestore(oldest) : nothing}</div>`;
     }
     return group.length > 1 ? this.renderDeletions(group) : this.renderEntry(group[0]);
   }
@@ -150,7 +159,24 @@ export class HistoryList {
       ${isDescendant ? html`<p class="history-path">${this.renderPathLink(path)}</p>` : nothing}
       <p class="history-author">${renderChangeAuthor(this.host, change) ?? UNKNOWN_AUTHOR}${writesNote}</p>
       ${this.renderValue(entry)} ${renderAcl(change)}
-      <div class="history-actions">${revertButton} ${renderRestoreButton(this.host, change)}</div>`;
+      <div class="history-actions">${revertButton} ${this.renderRestore(change)}</div>`;
+  }
+
+  /**
+   * Renders the button of a row that begins with `first`.
+   *
+   * The deletion that left the znode absent can be the last step of an accident. Its button therefore names no change,
+   * so that the backend checks whether more was deleted earlier.
+   */
+  private renderRestore(first: RecordedChange, changes: readonly RecordedChange[] = [first]): unknown {
+    const { host } = this;
+    if (!hasStateBefore(this.history.entries ?? [], first, host.path)) return nothing;
+    const deletions = changes.filter(({ kind, path }) => kind === "deleted" && path === host.path);
+    const ownEntries = deletions.length ? this.getOwnEntries() : [];
+    if (!ownEntries) return nothing;
+    const latest = ownEntries.find(({ change }) => change.path === host.path)?.change;
+    const isLatestDeletion = deletions.some(({ id }) => id === latest?.id);
+    return renderRestoreButton(host, "Restore to before this", isLatestDeletion ? "" : first.id);
   }
 
   /** Describes periods that were not recorded. A gap without a start is the time before the history began. */
@@ -202,7 +228,7 @@ export class HistoryList {
       </h3>
       <p class="history-author">${renderChangeAuthor(this.host, newest) ?? UNKNOWN_AUTHOR}</p>
       ${this.renderDeletedPaths(changes)}
-      <div class="history-actions">${renderRestoreButton(this.host, first)}</div>`;
+      <div class="history-actions">${this.renderRestore(first, changes)}</div>`;
   }
 
   private renderDeletedPaths(changes: readonly RecordedChange[]): TemplateResult | TemplateResult[] {
@@ -212,7 +238,7 @@ export class HistoryList {
       return changes.map(
         (change) =>
           html`<p class="history-path">
-            ${this.renderPathLink(change.path)} ${this.renderTime(change)} ${renderRestoreButton(this.host, change)}
+            ${this.renderPathLink(change.path)} ${this.renderTime(change)} ${this.renderRestore(change)}
           </p>`,
       );
     }

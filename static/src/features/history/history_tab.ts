@@ -34,7 +34,15 @@ export class HistoryTab extends AppComponent {
     () => ({ path: this.path, recursive: this.scope.value === "subtree", range: this.range }),
     () => this.revision,
   );
-  private readonly list = new HistoryList(this, this.history);
+  /** With a time range, the list does not show whether a deletion is the znode's latest change. */
+  private readonly ownHistory = new HistoryController(
+    this,
+    () => (this.range && this.listsOwnDeletion ? { path: this.path, recursive: false, range: null } : null),
+    () => this.revision,
+  );
+  private readonly list = new HistoryList(this, this.history, () =>
+    this.range ? this.ownHistory.entries : this.history.entries,
+  );
 
   constructor() {
     super();
@@ -44,6 +52,10 @@ export class HistoryTab extends AppComponent {
   /** The URL stores the range together with its znode's path, so that it does not apply to the next selected znode. */
   private get range(): TimeRange | null {
     return parseHistoryRange(this.rangeParam.value, this.path);
+  }
+
+  private get listsOwnDeletion(): boolean {
+    return this.history.entries?.some(({ change }) => change.kind === "deleted" && change.path === this.path) ?? false;
   }
 
   /**
@@ -133,7 +145,7 @@ export class DeletionNotice extends AppComponent {
         <b>Deleted ${time}</b>${author ? html` by ${author}` : nothing}.
         ${deletion && !author ? UNKNOWN_AUTHOR : nothing} Showing its last value.
       </p>
-      ${deletion ? renderRestoreButton(this, this.view.playback ? deletion : null) : nothing}
+      ${deletion ? renderRestoreButton(this, "Restore") : nothing}
     </div>`;
   }
 }

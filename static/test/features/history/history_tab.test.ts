@@ -19,7 +19,7 @@ it("lists each change with its author and a button to revert to it", async () =>
     ),
     // "onetwo" is the text of a diff: the removed line "one", followed by the added line "two".
     expect.stringMatching(/^Version 1.*anna onetwo Revert… Restore to before this…$/),
-    expect.stringMatching(/^Created.*The author is unknown\. one Revert… Restore to before this…$/),
+    expect.stringMatching(/^Created.*The author is unknown\. one Revert…$/),
   ]);
   const edits: string[] = [];
   page.services.editor.open = (path, value) => void edits.push(`${path} ${new TextDecoder().decode(value)}`);
