@@ -48,7 +48,7 @@ export class TreeSearchBox extends AppComponent {
     getQuery: () => this.deletionQuery,
     // The count changes when the same text is searched again.
     getRunCount: () => this.search.runCount,
-    getApi: () => this.services.api,
+    load: (text, signal) => this.search.searchDeletions(text, signal),
   });
 
   constructor() {

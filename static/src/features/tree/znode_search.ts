@@ -2,7 +2,7 @@
 // topic for matching names and another for matching data.
 import { Task, TaskStatus } from "@lit/task";
 import { html, nothing, type ReactiveControllerHost, type TemplateResult } from "lit";
-import type { ApiClient } from "../../api/client";
+import type { ApiClient, Outcome } from "../../api/client";
 import type { RecordedChange } from "../../api/endpoints";
 import { formatHistoryReach } from "../../format/history_reach";
 import { escapeInvisible, renderEscaped } from "../../format/names";
@@ -78,6 +78,7 @@ export class ZnodeSearch extends Observable {
   private limit = DEFAULT_HIT_LIMIT;
   private debounceTimer: ReturnType<typeof setTimeout> | undefined;
   private fullDataRequest: AbortController | undefined;
+  private lastDeletionSearch: Promise<Outcome<RecordedChange[]> | null> = Promise.resolve(null);
   private subscriptions: (() => void)[] = [];
 
   constructor(private readonly services: Pick<Services, "store" | "api" | "query">) {
@@ -190,6 +191,20 @@ export class ZnodeSearch extends Observable {
     this.notify();
   }
 
+  /**
+   * Returns the latest deletions whose path contains `text`, or null if `signal` is aborted before their turn.
+   *
+   * Each search scans the history, and aborting its request would not stop that. It therefore waits for the one before.
+   */
+  searchDeletions(text: string, signal: AbortSignal): Promise<Outcome<RecordedChange[]> | null> {
+    const filters = { kind: "deleted", q: text, latest: true, limit: MAX_LOADED_DELETIONS } as const;
+    const query = { path: ROOT, recursive: true, data: false, ...filters };
+    this.lastDeletionSearch = this.lastDeletionSearch.then(() =>
+      signal.aborted ? null : this.services.api.request("GET", "/api/history", { query }),
+    );
+    return this.lastDeletionSearch;
+  }
+
   cancel(): void {
     this.suspend();
     this.phase = "canceled";
@@ -290,7 +305,7 @@ interface DeletedZnodeSearchOptions {
   getQuery(): string;
   /** Returns how many searches the user has started. When it changes, the search runs again, even for the same text. */
   getRunCount(): number;
-  getApi(): Services["api"];
+  load: ZnodeSearch["searchDeletions"];
 }
 
 /** Searches the recorded history for deleted znodes, and renders them below the results from the live tree. */
@@ -313,19 +328,9 @@ export class DeletedZnodeSearch {
 
   /** Returns the latest deletion of each matching znode, newest first. Of a deleted subtree, keeps only the root. */
   private async load(text: string, signal: AbortSignal): Promise<DeletionResult> {
-    if (!text) return { deletions: [], error: null };
-    const { ok, value, error } = await this.options.getApi().request("GET", "/api/history", {
-      query: {
-        path: ROOT,
-        recursive: true,
-        kind: "deleted",
-        q: text,
-        latest: true,
-        limit: MAX_LOADED_DELETIONS,
-        data: false,
-      },
-      signal,
-    });
+    const outcome = text ? await this.options.load(text, signal) : null;
+    if (!outcome) return { deletions: [], error: null };
+    const { ok, value, error } = outcome;
     const newestFirst = ok ? value.toReversed() : [];
     // Deletions that were found together, as after a gap, share a zxid and can be in any order.
     const deletions = newestFirst.filter(

@@ -70,3 +70,23 @@ test("queries the history again for each search, and shows that it is loading", 
   });
   expect(page.root.textContent).not.toContain("Searching deleted znodes…");
 });
+
+test("keeps one search of the history in flight, and then sends the latest text", async () => {
+  const page = await mountTree();
+  const { api } = page.services;
+  const request = api.request.bind(api) as (...args: unknown[]) => Promise<unknown>;
+  const pending: { text: string; finish: () => void }[] = [];
+  vi.spyOn(api, "request").mockImplementation(((method: string, path: string, options: { query: { q: string } }) => {
+    if (path !== "/api/history") return request(method, path, options);
+    return new Promise<unknown>((resolve) => {
+      pending.push({ text: options.query.q, finish: () => resolve({ ok: true, value: [], error: null }) });
+    });
+  }) as typeof api.request);
+  for (const text of ["o", "or", "ord", "orders"]) {
+    page.type(text);
+    await page.advance(2 * SEARCH_DELAY_MS);
+  }
+  expect(pending.map(({ text }) => text)).toEqual(["o"]);
+  pending[0]!.finish();
+  await waitFor(() => expect(pending.map(({ text }) => text)).toEqual(["o", "orders"]));
+});
