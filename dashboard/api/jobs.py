@@ -37,8 +37,9 @@ from dashboard.audit.models import AuditEntry
 from dashboard.core import acl, clusters, errors
 from dashboard.core.errors import RequestError
 from dashboard.core.limits import CapacityError
-from dashboard.jobs import models, runner, store
+from dashboard.jobs import models, row_values, runner, store
 from dashboard.jobs.acls import AclChange
+from dashboard.jobs.applier import Side
 from dashboard.jobs.compare import HistoryDiff, SubtreeDiff
 from dashboard.jobs.context import BridgeClient, JobContext, JobFailedError
 from dashboard.jobs.delete import Deletion
@@ -48,6 +49,7 @@ from dashboard.jobs.operation import PlanSummary, SubtreeOperation
 from dashboard.jobs.restore import Restore, UncertainAcls
 from dashboard.jobs.runner import JobWork
 from dashboard.jobs.sources import ExportableSource, FileSource, HistorySource, LiveSource
+from dashboard.jobs.subtree import join_path
 from dashboard.jobs.transfer import ExistingAcls, FallbackAcl, Transfer, TransferRules
 from dashboard.jobs.upload import DirectoryUpload, ZipSource
 from dashboard.live.access import AuthorizedHub, get_other_hubs, wait_for_binding
@@ -791,6 +793,34 @@ async def get(request: ApiRequest, id: JobId) -> JobResponse:
     job = await _get_visible_job(request, id)
     plan = _serialize_plan(job) if job.user == request.auth.get_username() else None
     return JobResponse(msgspec.structs.replace(serialize_job(job), plan=plan))
+
+
+@router.get("/{id}/values", summary="Get both versions of a znode in the report of your diff or dry run")
+async def get_values(
+    request: ApiRequest, id: JobId, row: Annotated[int, Meta(ge=0)], cluster: str = ""
+) -> row_values.RowValues:
+    """`row` is an index into `report.differences`. For a diff, repeat its `cluster`."""
+    job = await _get_visible_job(request, id)
+    report = job.report or {}
+    has_values = job.user == request.auth.get_username() and (job.kind == "subtree.diff" or "summary" in report)
+    if not has_values or row >= len(report.get("differences", ())):
+        message = "This is not a row of your own diff, or of your dry run of a copy, move, import, upload or restore."
+        raise RequestError(errors.make_error("bad-request", message))
+    difference = report["differences"][row]
+    parameters = job.parameters
+    client = other_client = BridgeClient(actions.get_hub(request))
+    if "cluster" in parameters:  # The parameters do not name a private cluster.
+        name = report["plan"]["request"]["parameters"]["cluster"] if "plan" in report else cluster
+        other_client = (await _get_remote_subtree(request, name, "/")).connect()
+    if "from" in parameters:
+        path = join_path(job.path, difference["path"])
+        return await row_values.read_history_diff_values(client, path, parameters["from"], parameters["to"])
+    if job.kind == "subtree.diff":
+        right = Side(other_client, parameters["right"]) if "right" in parameters else None
+        return await row_values.read_diff_values(difference, Side(client, job.path), right)
+    source = None if "sha256" in parameters else Side(client, parameters["path"])
+    target = Side(other_client, parameters.get("to") or job.path)
+    return await row_values.read_plan_values(report, difference, target, source)
 
 
 def _serialize_plan(job: models.Job) -> Plan | None:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 import msgspec
 
+from dashboard.core.acl import mask_digest
 from dashboard.core.clusters import list_own_digest_prefixes
 from dashboard.jobs import subtree
 from dashboard.jobs.plan import PlanStorage
@@ -22,6 +23,7 @@ from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.calls import Command, ParamsT, ResultT
 from zkbridge.protocol.editing import (
     MAX_REVISION_PATHS,
+    AclEntry,
     ApplyBatch,
     BatchResult,
     CheckDigests,
@@ -29,6 +31,7 @@ from zkbridge.protocol.editing import (
     Operation,
     ReadRevisions,
     ReadSubtreePage,
+    Revision,
     RevisionResult,
     SubtreeCount,
     SubtreePage,
@@ -103,6 +106,17 @@ class BridgeClient:
         request = ReadSubtreePage(path, data=False, acl=acl, depth=0)
         entries = (await self._read(calls.SUBTREE_PAGE, request)).entries
         return subtree.from_entry(entries[0], path) if entries and entries[0].path == path else None
+
+    async def read_znode(self, path: str) -> ZnodeItem | None:
+        """Return a znode with its data and unmasked ACL, or None. A user is waiting, so this is not retried."""
+        page = await self._hub.call(calls.SUBTREE_PAGE, ReadSubtreePage(path, depth=0))
+        return next((subtree.from_entry(entry, path) for entry in page.entries if entry.path == path), None)
+
+    async def read_past_znode(self, root: str, before: str, path: str) -> ZnodeItem | None:
+        """Like `read_znode`, but return what a restore of ``root`` would find at the relative ``path``."""
+        request = ReadPastSubtree(root, before, include_archive=True, only=subtree.join_path(root, path))
+        page = await self._hub.call(calls.HISTORY_SUBTREE, request)
+        return next((subtree.from_entry(entry, root) for entry in page.entries), None)
 
     async def list_write_warnings(self) -> list[WriteWarning]:
         """Return the warnings of all applications. The list is empty if the bridge does not respond in time."""
@@ -379,6 +393,9 @@ MAX_LISTED_DIFFERENCES = 1_000
 # The total size of the listed paths, as JSON.
 MAX_LISTED_PATH_BYTES = 200_000
 
+# The total size of the different ACLs that the listed znodes would get, as JSON.
+MAX_LISTED_ACL_BYTES = 100_000
+
 MAX_TEXT_LENGTH = 2_000
 
 # A report lists its rows in these sections, in this order. "" stands for all other statuses.
@@ -401,7 +418,7 @@ _SECTIONS = {
     )
 }
 
-_DRY_RUN_FIELDS = ("plan", "summary", "remarks", "differing_count", "inherited_acls")
+_DRY_RUN_FIELDS = ("plan", "acls", "summary", "remarks", "differing_count", "inherited_acls")
 
 # The number of rows of a section that earlier sections cannot displace.
 RESERVED_ROWS = 20
@@ -422,6 +439,8 @@ class Report:
         self._sections: defaultdict[int, list[dict[str, Any]]] = defaultdict(list)
         self._path_characters: Counter[int] = Counter()
         self._is_truncated = False
+        self._acl_indexes = {b"[]": 0}
+        self._acl_bytes = 0
 
     @property
     def total(self) -> int:
@@ -437,8 +456,15 @@ class Report:
         listed: bool = True,
         is_source: bool = False,
         mtimes: Sequence[int] = (),
+        revisions: Sequence[Revision | None] = (),
+        acl: Sequence[AclEntry] | None = None,
     ) -> None:
-        """Count a znode and, if ``listed``, add its relative ``path`` to the differences."""
+        """Count a znode and, if ``listed``, add its relative ``path`` to the differences.
+
+        Args:
+            revisions: Those of the znode and of its source. Like ``acl``, they serve only `dashboard.jobs.row_values`.
+            acl: The ACL that would be written, which is empty if it is unavailable.
+        """
         self.counts[status] += 1
         if not listed:
             return
@@ -455,7 +481,19 @@ class Report:
             row["source"] = True
         if mtimes:
             row["mtimes"] = list(mtimes)
+        if revisions:
+            row["revisions"] = msgspec.to_builtins(revisions)
+        if acl is not None:
+            row["acl"] = self._store_acl(acl)
         rows.append(row)
+
+    def _store_acl(self, acl: Sequence[AclEntry]) -> int:
+        """Return the index of a masked ACL in the report's "acls". Beyond their limit, it counts as unavailable."""
+        encoded = msgspec.json.encode(list(map(mask_digest, acl)))
+        if encoded not in self._acl_indexes and self._acl_bytes + len(encoded) <= MAX_LISTED_ACL_BYTES:
+            self._acl_indexes[encoded] = len(self._acl_indexes)
+            self._acl_bytes += len(encoded)
+        return self._acl_indexes.get(encoded, 0)
 
     def list_paths(self, status: str) -> list[str]:
         return [row["path"] for row in self._sections[_get_rank(status)] if row["status"] == status]
@@ -485,6 +523,8 @@ class Report:
         differences.sort(key=lambda row: (_get_rank(row["status"]), "source" in row, subtree.sort_key(row["path"])))
         is_truncated = self._is_truncated or len(differences) < len(candidates)
         report = self.fields | {"counts": counts, "differences": differences, "truncated": is_truncated}
+        if any("acl" in row for row in differences):
+            report["acls"] = list(map(msgspec.json.decode, self._acl_indexes))
         return report | {"incomplete": True} if self.is_incomplete else report
 
 

@@ -78,7 +78,8 @@ class Move(Transfer):
     def _format_applied(self) -> str:
         deleted_count = self._report.counts["delete"]
         if not deleted_count or deleted_count < self._planned_counts["delete"]:
-            return f"{self._format_written()}; deleted {f'{deleted_count:,}' if deleted_count else 'nothing'} at {self._origin.root}"
+            deleted = f"{deleted_count:,}" if deleted_count else "nothing"
+            return f"{self._format_written()}; deleted {deleted} at {self._origin.root}"
         return (
             f"Moved {format_znodes(deleted_count)} to {self._root}{' in one transaction' if self._was_atomic else ''}"
         )

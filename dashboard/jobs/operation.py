@@ -191,7 +191,7 @@ class SubtreeOperation(ABC):
         return subtree_count
 
     async def _plan_delete(self, side: Side, step: Step) -> None:
-        self._report.add("delete", step.path, is_source=side.is_source)
+        self._report.add("delete", step.path, is_source=side.is_source, revisions=[step.revision])
         self._warnings.add(join_path(side.root, step.path))
         await self._deletes.add(step)
 

@@ -466,7 +466,8 @@ class Transfer(SubtreeOperation):
         common_count = self._source_count - self._report.counts["create"] - 1
         if self._delete_extra and self._report.counts["delete"] and not common_count:
             self._warnings.messages.append(
-                f"The source has nothing in common with {self._root}, so it would replace the contents. Check both paths."
+                f"The source has nothing in common with {self._root}, so it would replace the contents. "
+                "Check both paths."
             )
         summary = self._format_summary()
         remarks = self._format_plan_remarks(parent_operations)
@@ -507,7 +508,18 @@ class Transfer(SubtreeOperation):
     def _add_row(self, decision: Decision, status: str) -> None:
         znode, target = decision.znode, decision.target
         mtimes = (znode.mtime_ms, target.mtime_ms) if target and self._stale_since else ()
-        self._report.add(status, znode.path, decision.differs, listed=status != "same", mtimes=mtimes)
+        if status in ("same", "skip", "rewritten"):
+            self._report.add(status, znode.path, decision.differs, listed=status != "same", mtimes=mtimes)
+            return
+        acl = znode.acl if target is None or "acl" in decision.differs else None
+        self._report.add(
+            status,
+            znode.path,
+            decision.differs,
+            mtimes=mtimes,
+            revisions=[target.revision if target else None, znode.revision],
+            acl=[] if status == "no-acl" or is_unknown_acl(acl) else acl,
+        )
 
     def _name_znodes(self, status: str) -> str:
         """Return the first paths that the report lists with ``status``, as ": /a, /b, …"."""

@@ -176,6 +176,8 @@ class ReadPastSubtree(ReadValues, frozen=True):
     """Read at most this many levels below ``path``."""
     include_archive: bool = False
     """Whether to return what is left of a subtree from before the complete history, instead of an error."""
+    only: Path = ""
+    """Read just this znode of the subtree. As a subtree of its own, it could resolve to another version."""
 
 
 class PastSubtreePage(PastValues, frozen=True):

@@ -142,7 +142,7 @@ def test_import_reports_acl_that_cannot_be_restored(api: ApiClient, client: Kazo
     api.wait_for_job(start_delete(api, "/app"))
     dry_run = api.wait_for_job(api.upload("/api/jobs/import", file, path="/app", dry_run="true"))
     assert message in dry_run["message"], dry_run
-    assert "0 are in conflict" in dry_run["message"], dry_run
+    assert dry_run["report"]["counts"]["conflict"] == 0, dry_run
     assert dry_run["report"]["differences"][:1] == [{"path": "secret", "status": "no-acl", "differs": ["secret"]}]
     job = api.apply("/api/jobs/import", file, path="/app")
     client.sync("/")

@@ -381,18 +381,18 @@ class ChangeReader:
         with translate_errors(), transaction(self._database):
             key = path, request.before, query_int(self._database, "FROM pruned")
             # An error rolls the table back, so it counts as cached only once the page has been read.
-            change_range = self._cached_subtree.get(key) if request.after else None
+            change_range = self._cached_subtree.get(key) if request.after or request.only else None
             self._cached_subtree = {}
             change_range = change_range or self._build_past_subtree(*key)
             before = change_range.first
             if change_range.is_incomplete and not request.include_archive:
                 return PastSubtree([], before, has_more=False, is_incomplete=True)
-            on_page = "path > ?"
+            on_page = "path = ?" if request.only else "path > ?"
             if request.depth is not None:
                 max_segments = path.rstrip("/").count("/") + request.depth
                 on_page += f" AND len(string_split(rtrim(path, chr(1)), chr(1))) - 1 <= {max_segments:d}"
             query = f"FROM past_subtree WHERE {on_page} ORDER BY path LIMIT {request.limit + 1:d}"
-            records = self._database.execute(query, [request.after.replace("/", "\1")]).fetchall()
+            records = self._database.execute(query, [(request.only or request.after).replace("/", "\1")]).fetchall()
             has_more = len(records) > request.limit
             records = records[: request.limit]
             znodes: list[PastZnode] = []

@@ -354,6 +354,8 @@ class ReadSubtree(msgspec.Struct, frozen=True, tag=True):
     depth: int | None = None
     # Whether to return what is left of a subtree from before the horizon, instead of nothing.
     include_archive: bool = False
+    # If set, the page has at most this znode.
+    only: Path = ""
 
 
 class ReadRestorePoint(msgspec.Struct, frozen=True, tag=True):

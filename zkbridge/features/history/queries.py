@@ -170,7 +170,12 @@ class HistoryCommands:
             raise CommandError("bad-request", "'before' must be the id or zxid of a change.")
         result = await self._history.read_subtree(
             ReadSubtree(
-                request.path, before, request.after, depth=request.depth, include_archive=request.include_archive
+                request.path,
+                before,
+                request.after,
+                depth=request.depth,
+                include_archive=request.include_archive,
+                only=request.only,
             )
         )
         if result.is_incomplete and not request.include_archive:

@@ -32,8 +32,8 @@ LARGEST_BURST_COUNT = 2
 MAX_RECHECKED_ZNODES = 2_000
 
 ROUTINE_WARNING = (
-    "Frequently repeated changes, as of a counter, are not listed, so an accident may be missing or may have begun "
-    "earlier. Then name a time. If you choose to overwrite, any restore also sets those znodes back."
+    "Frequently repeated changes, such as a counter's, are not listed. If the accident is missing or began earlier, "
+    "name a time. Choosing to overwrite also sets those znodes back."
 )
 TRUNCATED_WARNING = "There are too many changes to check. To undo earlier ones, name a time."
 UNCHECKED_ACLS_WARNING = "There are too many znodes to check for ACL changes. To undo those, name a time."

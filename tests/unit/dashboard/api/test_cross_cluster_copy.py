@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import base64
 import json
+import re
 from typing import Any
 
 import pytest
@@ -10,10 +12,11 @@ from asgiref.sync import sync_to_async
 from django.conf import settings
 from django.contrib.auth.models import Group, User
 
-from dashboard.accounts import users
+from dashboard.accounts import permissions, users
 from dashboard.accounts.models import Grant
 from dashboard.accounts.viewers import VIEWERS
 from dashboard.audit.models import AuditEntry
+from dashboard.core.acl import MASK
 from dashboard.core.clusters import bindings
 from dashboard.jobs import runner, store
 from dashboard.jobs.models import Job
@@ -216,3 +219,36 @@ async def test_own_digest_leaves_its_cluster_only_with_the_export_permission_on_
         await Grant.objects.acreate(group=viewers, permission="subtree.export", prefix=prefix, cluster=DEFAULT_CLUSTER)
         assert (await operator.browser.get("/api/subtree/acls?path=/a")).json()["withheld"] == withheld
         assert (await apply_job(operator, "/api/jobs/copy", COPY))["state"] == state
+
+
+async def test_values_of_a_review_are_read_on_each_cluster_with_masked_digests(
+    operator: SignedInUser, viewer: SignedInUser, hub: FakeTree, destination_hub: FakeTree
+) -> None:
+    destination_hub.add("/a", data=b"old", acl=[AclEntry("digest", "ann:first-digest", "r")])
+    hub.set("/a", b"new")
+    hub.nodes["/a"].acl = [AclEntry("digest", "bob:second-digest", "r")]
+    job = await run_job(operator, "/api/jobs/copy", {**COPY, "dry_run": True})
+    url = f"/api/jobs/{job['id']}/values?row=0"
+    values = (await operator.browser.get(url)).json()
+    assert [base64.b64decode(values[side]["data"]) for side in ("old", "new")] == [b"old", b"new"]
+    assert [values[side]["acl"][0]["id"] for side in ("old", "new")] == [f"ann:{MASK}", f"bob:{MASK}"]
+    stored = json.dumps((await Job.objects.aget(pk=job["id"])).report, ensure_ascii=False)
+    assert not re.search(r"-digest|\"(old|new|b2xk|bmV3)\"", stored)
+
+    destination_hub.set("/a", b"newer")
+    values = (await operator.browser.get(url)).json()
+    assert (values["old"]["has_changed"], values["new"]["has_changed"]) == (True, False)
+    assert problem(await viewer.browser.get(url)) == "no-such-job"
+    assert problem(await operator.browser.get(url.replace("row=0", "row=99"))) == "bad-request"
+
+
+async def test_values_of_a_cluster_are_withheld_once_it_is_out_of_reach(
+    operator: SignedInUser, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    job = await run_job(operator, "/api/jobs/copy", {**COPY, "dry_run": True})
+
+    async def list_visible(user: object, clusters: list[Cluster]) -> list[Cluster]:
+        return [cluster for cluster in clusters if cluster != DESTINATION]
+
+    monkeypatch.setattr(permissions, "get_visible_clusters", list_visible)
+    assert problem(await operator.browser.get(f"/api/jobs/{job['id']}/values?row=0")) == "bad-request"

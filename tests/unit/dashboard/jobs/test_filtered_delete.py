@@ -49,7 +49,8 @@ async def test_pattern_matches_whole_names_of_children() -> None:
     assert "History is disabled" in job.dry_run.message
     outcome = await job.run()
     assert outcome.message == "Deleted 3 of 3 znodes."
-    assert outcome.report["differences"] == job.dry_run.report["differences"]
+    planned, applied = ([row["path"] for row in each.report["differences"]] for each in (job.dry_run, outcome))
+    assert applied == planned
     assert list_remaining(tree) == ["a-lock-4", "dir", "dir/lock-5"]
 
 

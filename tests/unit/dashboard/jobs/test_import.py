@@ -55,12 +55,10 @@ async def test_dry_run_reports_plan_without_writing() -> None:
     assert outcome.state == "done"
     assert nonzero_counts(outcome.report) == {"create": 1, "same": 6, "conflict": 1}
     assert outcome.report["summary"] == "Creates 1 znode in /a, and 1 needs a choice."
-    assert outcome.report["differences"] == [
-        {"path": "e", "status": "conflict", "differs": ["data"]},
-        {"path": "b/c", "status": "create"},
-    ]
+    rows = [(row["path"], row["status"], row.get("differs")) for row in outcome.report["differences"]]
+    assert rows == [("e", "conflict", ["data"]), ("b/c", "create", None)]
     outcome = await make_import(tree, text, "/a", existing="overwrite").plan()
-    assert "1 overwritten" in outcome.message
+    assert outcome.report["summary"] == "Overwrites 1 znode and creates 1 in /a."
 
 
 async def test_truncated_file_is_rejected_before_writing() -> None:

@@ -109,6 +109,18 @@ async def test_burst_of_a_move_starts_before_its_copy(history: History, is_known
     assert await history.read(burst.before) == GOOD | ({} if is_known else {"/x/c": b"good"})
 
 
+@pytest.mark.parametrize("is_archived", [False, True])
+async def test_single_znode_has_the_version_that_the_restore_of_its_root_finds(
+    history: History, is_archived: bool
+) -> None:
+    history.delete(*PATHS)
+    before = hex(history.zxid)  # Just before the root's deletion, /x/a was already gone.
+    history.evict() if is_archived else history.flush()
+    request = ReadPastSubtree("/x", before, include_archive=True, only="/x/a")
+    page = await create_commands(history.store, {}).subtree(request)
+    assert [(entry.path, entry.data) for entry in page.entries] == [("/x/a", b"good")]
+
+
 async def test_deletion_in_a_gap_asks_and_names_the_gap(history: History) -> None:
     gap = (history.now_ms - 50_000, history.now_ms)
     history.delete(*PATHS, since_ms=gap[0], is_exact=False)

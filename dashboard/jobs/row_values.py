@@ -1,0 +1,92 @@
+"""Load the two versions of the znode in one row of a report.
+
+A report has no values, so they are read when they are shown, with the permissions that the user has then.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Literal
+
+import msgspec
+from msgspec.structs import replace
+
+from dashboard.core.acl import mask_digest
+from dashboard.jobs.applier import Side, find_change
+from dashboard.jobs.context import BridgeClient
+from dashboard.jobs.subtree import ZnodeItem, is_unknown_acl, join_path
+from zkbridge.protocol.editing import AclEntry, Revision
+
+
+class ZnodeVersion(msgspec.Struct, frozen=True):
+    """One side of a row. If ``source`` is ``file``, the client reads the data from its file, which is not kept.
+
+    ``acl`` has masked digests, and is empty if it is unavailable. On the new side of a dry run, it is the ACL that
+    would be written, or null if the current one stays. ``missing_reason`` says why the data is withheld or unknown.
+    ``has_changed`` is true if the znode is no longer as the dry run saw it.
+    """
+
+    source: Literal["live", "history", "file"]
+    path: str
+    exists: bool
+    data: bytes | None = None
+    acl: list[AclEntry] | None = None
+    missing_reason: str = ""
+    has_changed: bool = False
+
+
+class RowValues(msgspec.Struct, frozen=True):
+    """The destination and the source of a dry run, or the two sides of a diff."""
+
+    old: ZnodeVersion
+    new: ZnodeVersion
+
+
+async def read_plan_values(report: dict[str, Any], row: dict[str, Any], target: Side, source: Side | None) -> RowValues:
+    """Read a row of a dry run. ``source`` is None for a file. Raise `CallError` if a bridge cannot answer."""
+    side = source if source and row.get("source") else target
+    # A row that would write nothing has no revisions.
+    planned = msgspec.convert(row.get("revisions", []), list[Revision | None])
+    path = join_path(side.root, row["path"])
+    old = _describe("live", path, await side.client.read_znode(path), planned[:1])
+    if row["status"] in ("delete", "extra"):
+        return RowValues(old, ZnodeVersion("live", path, exists=False))
+    if source is None:
+        new = ZnodeVersion("file", row["path"], exists=True)
+    elif restore_point := report.get("restore_point"):
+        past = await source.client.read_past_znode(source.root, restore_point["before"], row["path"])
+        new = _describe("history", join_path(source.root, row["path"]), past, planned[1:])
+    else:
+        source_path = join_path(source.root, row["path"])
+        new = _describe("live", source_path, await source.client.read_znode(source_path), planned[1:])
+    acl = msgspec.convert(report["acls"][row["acl"]], list[AclEntry]) if "acl" in row else None
+    return RowValues(old, replace(new, acl=acl))
+
+
+async def read_diff_values(row: dict[str, Any], left: Side, right: Side | None) -> RowValues:
+    """Read a row of a diff of two subtrees. ``right`` is None for a file."""
+    path = join_path(left.root, row["path"])
+    old = _describe("live", path, await left.client.read_znode(path))
+    if right is None:
+        return RowValues(old, ZnodeVersion("file", row["path"], exists=row["status"] != "only-left"))
+    path = join_path(right.root, row["path"])
+    return RowValues(old, _describe("live", path, await right.client.read_znode(path)))
+
+
+async def read_history_diff_values(client: BridgeClient, path: str, since: float, until: float) -> RowValues:
+    pairs, _ = await anext(client.iterate_diff_pages(path, since, until))
+    old, new = next((pair for pair in pairs if any(item and not item.path for item in pair)), (None, None))
+    return RowValues(_describe("history", path, old), _describe("history", path, new))
+
+
+def _describe(
+    source: Literal["live", "history"], path: str, item: ZnodeItem | None, planned: list[Revision | None] | None = None
+) -> ZnodeVersion:
+    """``planned`` begins with the revision that the dry run saw, if it has saved one."""
+    has_changed = bool(planned and find_change(planned[0], item.revision if item else None))
+    if item is None:
+        return ZnodeVersion(source, path, exists=False, has_changed=has_changed)
+    acl = [] if is_unknown_acl(item.acl) else list(map(mask_digest, item.acl or ()))
+    missing_reason = (item.missing_reason or "unreadable") if item.unreadable else ""
+    return ZnodeVersion(
+        source, path, exists=True, data=item.data, acl=acl, missing_reason=missing_reason, has_changed=has_changed
+    )
