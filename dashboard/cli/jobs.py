@@ -33,6 +33,7 @@ from dashboard.cli.output import (
     write_json,
     write_result,
 )
+from dashboard.cli.report_diffs import ReportDiffs
 from dashboard.cli.reporting import EXIT_PROBLEMS, Progress, escape
 from dashboard.core.ages import format_age
 from zkbridge.model.text import format_bytes, format_count, sanitize_name
@@ -158,7 +159,7 @@ def _poll(api: Api, job: Json, *, cancel: bool) -> Json:
 def review_and_run(api: Api, endpoint: str, request: Json, target: Znode, file: BinaryIO | None = None) -> None:
     """Run a job that changes ``target``: first as a dry run, and then for real if the user agrees."""
     dry_run = run(api, endpoint, request | {"dry_run": True}, file)
-    _review(api, dry_run, target, lambda: run(api, endpoint, request | {"dry_run_id": dry_run["id"]}, file))
+    _review(api, dry_run, target, file, lambda: run(api, endpoint, request | {"dry_run_id": dry_run["id"]}, file))
 
 
 def review_restore(api: Api, request: Json, target: Znode) -> None:
@@ -173,10 +174,11 @@ def review_restore(api: Api, request: Json, target: Znode) -> None:
             request |= changes
 
 
-def _review(api: Api, dry_run: Json, target: Znode, apply: Callable[[], Json]) -> None:
+def _review(api: Api, dry_run: Json, target: Znode, file: BinaryIO | None, apply: Callable[[], Json]) -> None:
     """Show a finished dry run, and apply it if the user agrees. Raise an error if it cannot be applied."""
     flags = options.get_flags()
     job = dry_run
+    diffs = ReportDiffs(api, dry_run, file)
     plan = dry_run.get("plan", {})  # It is missing if the author has just applied it elsewhere.
     counts = dry_run["report"]["counts"]
     if dry_run["kind"] == "subtree.acl":
@@ -189,7 +191,7 @@ def _review(api: Api, dry_run: Json, target: Znode, apply: Callable[[], Json]) -
     if plan.get("obstacle") and not obstacles:
         obstacles = [plan["obstacle"]["message"], plan["obstacle"].get("hint", "")]
     if flags.dry_run or not (obstacles or has_writes):
-        _write_report(dry_run)
+        _write_report(dry_run, diffs)
         restore_offers.write_alternatives(api, dry_run)
         if plan and has_writes and not obstacles:
             cluster = f" --cluster {api.cluster}" if api.cluster else ""
@@ -197,13 +199,13 @@ def _review(api: Api, dry_run: Json, target: Znode, apply: Callable[[], Json]) -
             command += " --file FILE" if plan["needs_file"] else ""
             note(f"To apply it until {format_zoned_time(plan['expires_at'])}, run: {command}")
     elif obstacles:
-        write_differences(dry_run, sys.stderr, PREVIEW_ROWS)
+        _write_preview(dry_run, diffs)
         _write_warnings(dry_run)
         note(localize_times(dry_run["message"]))
         restore_offers.write_alternatives(api, dry_run)
     else:
-        if not flags.yes:
-            write_differences(dry_run, sys.stderr, PREVIEW_ROWS)
+        if flags.diff or not flags.yes:
+            _write_preview(dry_run, diffs)
         _write_warnings(dry_run)
         restore_offers.write_alternatives(api, dry_run)
         approve(target, dry_run, localize_times(dry_run["message"]))
@@ -217,12 +219,19 @@ def _review(api: Api, dry_run: Json, target: Znode, apply: Callable[[], Json]) -
         raise click.ClickException(INCOMPLETE)
 
 
-def _write_report(job: Json) -> None:
+def _write_preview(dry_run: Json, diffs: ReportDiffs) -> None:
+    write_differences(dry_run, sys.stderr, sys.maxsize if options.get_flags().diff else PREVIEW_ROWS)
+    diffs.write(sys.stderr)
+
+
+def _write_report(job: Json, diffs: ReportDiffs) -> None:
     """Print the report of a diff or a dry run."""
     if is_json():
+        diffs.add_to_rows()
         write_json(job)
     else:
         write_differences(job, sys.stdout)
+        diffs.write(sys.stdout)
         note(localize_times(job["message"]))
     _write_warnings(job)
 
@@ -278,7 +287,9 @@ def list_jobs() -> None:
     )
 
 
-@options.command("zooscope jobs apply 0b7e6c1a-52d4-4f0e-9a43-6f1d2c8e7b90", name="apply", writes=True, lists=True)
+@options.command(
+    "zooscope jobs apply 0b7e6c1a-52d4-4f0e-9a43-6f1d2c8e7b90", name="apply", writes=True, lists=True, diffs=True
+)
 @click.argument("job_id", metavar="ID")
 @click.option("--file", type=click.File("rb"), metavar="FILE", help="For an import: the file of the dry run.")
 def apply_job(job_id: str, file: BinaryIO | None) -> None:
@@ -306,7 +317,7 @@ def apply_job(job_id: str, file: BinaryIO | None) -> None:
                 entry["password"] = click.prompt(escape(f"Password of {entry['user']}"), hide_input=True, err=True)
         return run(api, plan["endpoint"].removeprefix("/api/jobs"), request, file)
 
-    _review(api, dry_run, Znode(plan["parameters"].get("cluster") or api.cluster, dry_run["path"]), apply)
+    _review(api, dry_run, Znode(plan["parameters"].get("cluster") or api.cluster, dry_run["path"]), file, apply)
 
 
 jobs = click.Group(
@@ -314,7 +325,7 @@ jobs = click.Group(
 )
 
 
-@options.command("zooscope diff prod:/configs test:/configs", lists=True)
+@options.command("zooscope diff prod:/configs test:/configs", lists=True, diffs=True)
 @click.argument("left", type=Location())
 @click.argument("right", type=ANY_LOCATION, required=False)
 @options.since
@@ -327,17 +338,20 @@ def diff(left: Znode, right: Znode | ExportFile | None, since: int | None, until
     """
     if (right is None) == (since is None) or (right and until is not None):
         raise click.UsageError("Specify either RIGHT, or --since and optionally --until.")
+    api = Api(left.cluster)
     if isinstance(right, Znode):
         if left.cluster and not right.cluster:
             raise click.UsageError("Name the cluster of RIGHT too.")
-        job = run(Api(left.cluster), "/diff", {"left": left.path, "right": right.path, "cluster": right.cluster})
+        job = run(api, "/diff", {"left": left.path, "right": right.path, "cluster": right.cluster})
+        _write_report(job, ReportDiffs(api, job, cluster=right.cluster))
     elif right:
         with open(right.name, "rb") as file:
-            job = run(Api(left.cluster), "/diff-file", {"path": left.path}, file)
+            job = run(api, "/diff-file", {"path": left.path}, file)
+            _write_report(job, ReportDiffs(api, job, file))
     else:
         period = {"from": since, "to": time.time() * 1000 if until is None else until}
-        job = run(Api(left.cluster), "/diff-history", {"path": left.path, **period})
-    _write_report(job)
+        job = run(api, "/diff-history", {"path": left.path, **period})
+        _write_report(job, ReportDiffs(api, job))
     statuses = {status for status, count in job["report"]["counts"].items() if count}
     if statuses - {"same", "unreadable"}:
         return EXIT_PROBLEMS
@@ -368,7 +382,7 @@ def transfer_options(default_existing: str) -> Callable[[Callable[..., None]], C
     return add
 
 
-@options.command("zooscope cp old:/solr new:/solr --delete", writes=True, lists=True)
+@options.command("zooscope cp old:/solr new:/solr --delete", writes=True, lists=True, diffs=True)
 @click.argument("source", type=ANY_LOCATION)
 @click.argument("destination", type=ANY_LOCATION)
 @options.at
@@ -418,7 +432,7 @@ def cp(
             )
 
 
-@options.command("zooscope mv /configs/books /configs/books-old", writes=True, lists=True)
+@options.command("zooscope mv /configs/books /configs/books-old", writes=True, lists=True, diffs=True)
 @options.znode
 @click.argument("destination", type=Location())
 @transfer_options("fail")

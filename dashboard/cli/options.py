@@ -56,6 +56,7 @@ class Flags:
     dry_run: bool = False
     yes: bool = False
     list_all: bool = False
+    diff: bool = False
 
 
 def get_flags(context: click.Context | None = None) -> Flags:
@@ -70,7 +71,7 @@ def complete_cluster(context: click.Context, _: click.Parameter, incomplete: str
 
 
 def command(
-    example: str, *, name: str = "", writes: bool = False, lists: bool = False
+    example: str, *, name: str = "", writes: bool = False, lists: bool = False, diffs: bool = False
 ) -> Callable[[Callable[..., Any]], click.Command]:
     """Declare a command with the options in `Flags`. By default, its name is taken from the example."""
 
@@ -84,6 +85,9 @@ def command(
         declared = click.command(name or example.split()[1], epilog=format_examples(example))(function)
         # The options are eager, because `Location` needs them.
         flag = partial(click.option, is_eager=True, expose_value=False, callback=store)
+        if diffs:
+            summary = "Show the diff of every listed znode, also in a pipe. A terminal shows the first ten anyway."
+            flag("--diff", is_flag=True, help=summary)(declared)
         if writes:
             flag("--dry-run", is_flag=True, help="Only show what would change.")(declared)
             flag("-y", "--yes", is_flag=True, help="Do not ask for confirmation.")(declared)

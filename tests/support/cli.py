@@ -197,6 +197,10 @@ class Command:
     def finish(self, signal_number: signal.Signals, timeout: float = TIMEOUT_SECONDS) -> int:
         """Send a signal to the command, wait until it exits, and return its exit code."""
         self.process.send_signal(signal_number)
+        return self.wait_for_exit(timeout)
+
+    def wait_for_exit(self, timeout: float = TIMEOUT_SECONDS) -> int:
+        """Wait until all output has been collected, and return the exit code."""
         code = self.process.wait(timeout)
         self._reader.join()
         return code

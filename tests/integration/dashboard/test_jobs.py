@@ -432,7 +432,7 @@ def test_newly_unreadable_znode_is_not_exported_copied_or_moved(
     assert client.get_children("/copy") == client.get_children("/moved") == ["other"]
     diff = api.wait_for_job(api.post("/api/jobs/diff", {"left": "/app", "right": "/app"}))
     assert diff["report"]["counts"]["unreadable"] == 1, diff
-    assert "1 unreadable" in diff["message"], diff
+    assert "1 znode is unreadable" in diff["message"], diff
 
 
 @pytest.mark.thorough

@@ -10,6 +10,7 @@ import signal
 import subprocess
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
+from pathlib import Path
 
 import pytest
 from kazoo.client import KazooClient
@@ -316,7 +317,7 @@ def test_restore_undoes_a_deletion_or_returns_to_a_time(cli: Client, zk: KazooCl
     cli.text("restore /undo -y")
     assert zk.get("/undo/a")[0] == b"second"
     cli.text(f"cp /undo /earlier --at {then} -y")
-    cli.text(f"restore /undo --at {then} -y")
+    cli.text(f"restore /undo --at {then} --existing overwrite -y")
     assert zk.get("/undo/a")[0] == zk.get("/earlier/a")[0] == b"first"
     assert cli.text("restore /earlier -y", 2) == ""
 
@@ -431,3 +432,53 @@ def test_tokens_limit_the_client_and_links_renews_the_local_one(cli: Client, tmp
     manage(cli.home, "links", "--revoke")
     reader.text("ls", 2)
     assert "/denied" not in cli.paths("ls")
+
+
+def run_on_terminal(cli: Client, line: str) -> str:
+    command = Command(cli.home, *shlex.split(line), terminal=True, program=ZOOSCOPE, ZOOSCOPE_CLUSTER="one")
+    command.wait_for_exit()
+    return command.output
+
+
+def test_values_are_shown_only_on_a_terminal_or_by_request(cli: Client, zk: KazooClient, tmp_path: Path) -> None:
+    for number in range(12):
+        zk.create(f"/review/old/{number:02}", b"production", makepath=True)
+        zk.create(
+            f"/review/new/{number:02}", "staging\n\u202e".encode() + b"\nline" * 50 * (number == 0), makepath=True
+        )
+    moment = mark_time(cli, "/review", 27)
+    cli.text(f"cp /review/new file:{tmp_path}/new")
+    cli.text("cp one:/review/old two:/review -y")
+    zk.set("/review/new/00", b"production")
+    for line, count in (
+        (f"cp file:{tmp_path}/new /review/old --dry-run", 12),
+        (f"diff /review/old file:{tmp_path}/new", 12),
+        ("diff /review/old /review/new", 11),
+        ("cp one:/review/new two:/review --dry-run", 11),
+        ("diff two:/review one:/review/new", 11),
+        (f"restore /review/new --at {moment} --to /review/old --existing overwrite --dry-run", 12),
+    ):
+        shown = run_on_terminal(cli, line)
+        assert (shown.count("\n-production"), "\u202e" in shown) == (10, False), line
+        assert shown.count("+line") < 50
+        assert cli.run(f"{line} --diff").stdout.count(b"\n-production") == count, line
+        piped = cli.run(line)
+        assert b"production" not in piped.stdout + piped.stderr
+    assert "-staging" in run_on_terminal(cli, f"diff /review/new --since {moment}")
+    copy = "cp /review/new /review/old"
+    assert "+staging" in cli.json(f"{copy} --dry-run --diff")["report"]["differences"][0]["diff"]
+    for flags in ("--dry-run --format json", "--yes"):
+        assert "staging" not in run_on_terminal(cli, f"{copy} {flags}")
+
+
+def test_review_shows_no_redacted_value_and_no_digest(cli: Client, zk: KazooClient) -> None:
+    acl = [make_acl("world", "anyone", all=True), make_digest_acl("ann", "password", all=True)]
+    zk.ensure_path("/edit/redacted")
+    zk.create("/edit/redacted/key", b"top secret")
+    zk.create("/masked/key", b"public", acl, makepath=True)
+    cli.text("ls /masked")
+    for line in ("cp /masked /masked-copy --dry-run", "diff /masked /edit/redacted"):
+        output = cli.run(f"{line} --diff").stdout.decode()
+        assert ("digest:ann:" if line.startswith("cp") else "not available") in output
+        assert "top secret" not in output
+        assert acl[1].id.id not in output

@@ -1,0 +1,140 @@
+"""Print how the values in the report of a diff or a dry run differ."""
+
+import base64
+import contextlib
+import gzip
+import hashlib
+import zlib
+from collections.abc import Collection
+from typing import BinaryIO, TextIO
+
+import msgspec
+
+from dashboard.cli.api import Api, ApiError, Json
+from dashboard.cli.options import get_flags
+from dashboard.cli.output import diff_values, format_acl, is_json, write
+from zkbridge.model.text import format_count
+
+# What a terminal gets without --diff.
+MAX_VALUES = 10
+MAX_LINES = 40
+MAX_LINE_CHARS = 200
+
+# A job does not touch these znodes, and has compared them with nothing.
+_UNCOMPARED_STATUSES = ("skip", "extra", "keep", "refused", "unknown-acl")
+
+_NOT_IN_FILE = {"missing_reason": "it can be shown only from the same file, in Zooscope's export format"}
+
+
+class ReportDiffs:
+    """The diffs of a finished job's rows.
+
+    Args:
+        file: The file that was uploaded for the job.
+        cluster: For a diff, the cluster of its right side.
+    """
+
+    def __init__(self, api: Api, job: Json, file: BinaryIO | None = None, cluster: str = "") -> None:
+        self._api = api
+        self._job = job
+        self._file = file
+        self._cluster = cluster
+
+    def write(self, output: TextIO) -> None:
+        """Print all diffs with ``--diff``. Otherwise values can be secrets, so print a few, and only for a person."""
+        flags = get_flags()
+        if flags.diff:
+            for lines in self._format(self._list_rows()).values():
+                write(*lines, file=output)
+        elif output.isatty() and not (flags.yes or is_json()):
+            changed = {index: row for index, row in self._list_rows().items() if {"data", "acl"} & set(_details(row))}
+            for lines in self._format(dict(list(changed.items())[:MAX_VALUES])).values():
+                write(*_shorten(lines), file=output)
+            if (count := len(changed) - MAX_VALUES) > 0:
+                write(f"(For the diffs of {format_count(count, 'more znode')}, add --diff.)", file=output)
+
+    def add_to_rows(self) -> None:
+        """With ``--diff``, give each row the field "diff", as ``zooscope history`` does."""
+        if get_flags().diff:
+            for index, lines in self._format(self._list_rows()).items():
+                self._job["report"]["differences"][index]["diff"] = "\n".join(lines)
+
+    def _list_rows(self) -> dict[int, Json]:
+        report = self._job["report"]
+        has_values = "summary" in report or self._job["kind"] == "subtree.diff"
+        rows = enumerate(report["differences"] if has_values else ())
+        return {index: row for index, row in rows if row["status"] not in _UNCOMPARED_STATUSES}
+
+    def _format(self, rows: dict[int, Json]) -> dict[int, list[str]]:
+        in_file = self._read_file({row["path"] for row in rows.values()}) if rows else {}
+        diffs = {}
+        for index, row in rows.items():
+            try:
+                values = self._api.get(f"/jobs/{self._job['id']}/values", row=index, cluster=self._cluster)
+                old, new = values["old"], values["new"]
+                if new["source"] == "file" and new["exists"]:
+                    new |= in_file.get(row["path"], _NOT_IN_FILE)
+                diffs[index] = self._format_row(row, old, new)
+            except ApiError as error:
+                diffs[index] = [f"(The values of {row['path'] or 'the root'} cannot be shown. {error.message})"]
+        return diffs
+
+    def _format_row(self, row: Json, old: Json, new: Json) -> list[str]:
+        lines = [f"--- {_label(old)}", f"+++ {_label(new)}"]
+        for name, side in (("old", old), ("new", new)):
+            if side["has_changed"]:
+                lines.append(f"(The {name} side has changed since the dry run. This is its current state.)")
+            if side["missing_reason"]:
+                lines.append(f"(The {name} value is not available: {side['missing_reason']}.)")
+        old_data, new_data = (base64.b64decode(side["data"] or "") for side in (old, new))
+        if not (old["missing_reason"] or new["missing_reason"]) and (old_data != new_data or "data" in _details(row)):
+            lines += diff_values(self._api, old["path"], old_data, new_data).split("\n")
+        if new["acl"] is not None and ("acl" in _details(row) or not old["exists"]):
+            lines.append("@@ ACL @@")
+            sides = [(sign, side) for sign, side in (("-", old), ("+", new)) if side["exists"]]
+            lines += [sign + (format_acl(side["acl"]) or "(not available)") for sign, side in sides]
+        return lines
+
+    def _read_file(self, paths: Collection[str]) -> dict[str, Json]:
+        """Return the fields of each znode's side, or nothing if the file is another one or has another format."""
+        if (file := self._file) is None:
+            return {}
+        # These would slow down the start of every command.
+        from dashboard.core.acl import mask_digest
+        from dashboard.jobs.export_format import MAX_LINE_BYTES, ExportReader, InvalidExportError
+        from dashboard.jobs.subtree import is_unknown_acl
+
+        file.seek(0)
+        if hashlib.file_digest(file, "sha256").hexdigest() != self._job["parameters"]["sha256"]:  # type: ignore[arg-type]
+            return {}
+        file.seek(0)
+        is_compressed = file.read(2) == b"\x1f\x8b"
+        file.seek(0)
+        content = gzip.GzipFile(fileobj=file) if is_compressed else file
+        sides: dict[str, Json] = {}
+        with contextlib.suppress(InvalidExportError, EOFError, gzip.BadGzipFile, zlib.error):
+            for item in ExportReader(iter(lambda: content.readline(MAX_LINE_BYTES + 1), b"")):
+                if item.path not in paths:
+                    continue
+                side: Json = {"data": base64.b64encode(item.data or b"")}
+                sides[item.path] = side
+                side["missing_reason"] = "unreadable" if item.unreadable else ""
+                if self._job["kind"] == "subtree.diff":  # A dry run has decided on the ACL.
+                    acl = () if is_unknown_acl(item.acl) else item.acl or ()
+                    side["acl"] = msgspec.to_builtins(list(map(mask_digest, acl)))
+        return sides
+
+
+def _details(row: Json) -> list[str]:
+    return list(row.get("differs", ()))
+
+
+def _label(side: Json) -> str:
+    if not side["exists"]:
+        return "/dev/null"
+    return {"history": f"{side['path']} (history)", "file": "(file)"}.get(side["source"], str(side["path"]))
+
+
+def _shorten(lines: list[str]) -> list[str]:
+    shown = [line if len(line) <= MAX_LINE_CHARS else f"{line[:MAX_LINE_CHARS]}…" for line in lines[:MAX_LINES]]
+    return shown if shown == lines else [*shown, "(This diff is cut short. For all of it, add --diff.)"]
