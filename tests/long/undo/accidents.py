@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+import re
 import threading
 import time
 from collections.abc import Callable, Iterable
@@ -20,6 +21,8 @@ SHARED = [*PRIVATE, make_digest_acl("reader", "other", read=True)]
 PUBLIC = [*PRIVATE, *READ_ACL_UNSAFE]
 SECRET = b"secret"
 
+MISPLACED = "copy"
+
 DIRECTORY_COUNT = 5
 WRITE_INTERVAL_SECONDS = 0.1
 
@@ -28,7 +31,7 @@ PAUSE_SECONDS = 13
 
 
 class Subtree:
-    """A configuration, beside which the application has ``heartbeat`` and the children of ``jobs``.
+    """A configuration, beside which the application has ``heartbeat``, ``next_id`` and the children of ``jobs``.
 
     Attributes:
         paths: The znodes that the application leaves alone, parents first.
@@ -50,9 +53,16 @@ class Subtree:
                 znodes[path] = self._client.get(path)[0], self._client.get_acls(path)[0]
         return znodes
 
+    def read_revisions(self) -> dict[str, tuple[int, int]]:
+        """Return the mzxid and the ACL version of each existing znode that the application is not writing."""
+        self._client.sync("/")
+        paths = self._list(self.root) if self._client.exists(self.root) else []
+        stats = {path: self._client.exists(path) for path in paths if not re.search("/heartbeat|/jobs/", path)}
+        return {path: (stat.mzxid, stat.aversion) for path, stat in stats.items()}
+
     def deploy(self) -> None:
         self._delete_all()
-        for path in (*self.paths, f"{self.root}/heartbeat"):
+        for path in (*self.paths, f"{self.root}/heartbeat", f"{self.root}/next_id"):
             acl = self._rng.choice([PRIVATE, SHARED, PUBLIC])
             value = self._rng.randbytes(self._rng.choice([10, 100, 3_000]))
             self._client.create(path, value if acl is PUBLIC else SECRET + value, acl)
@@ -95,6 +105,28 @@ class Subtree:
                 self._client.set(path, b"wrong")
             self._client.set_acls(path, OPEN_ACL_UNSAFE)
 
+    def delete_beside_counter(self) -> None:
+        self._client.delete(self._rng.choice(self._leaves))
+        for value in range(1001, 1013):
+            self._client.set(f"{self.root}/next_id", b"%d" % value)
+            time.sleep(WRITE_INTERVAL_SECONDS)
+
+    def move_directory(self) -> None:
+        """Move it to `MISPLACED` in one transaction, as ``zooscope mv`` does."""
+        paths = self._list(self._rng.choice(self._directories))
+        znodes = self.read()
+        transaction = self._client.transaction()
+        for path in paths:
+            transaction.create(path.replace(paths[0], f"{self.root}/{MISPLACED}", 1), *znodes[path])
+        for path in reversed(paths):
+            transaction.delete(path)
+        assert not any(isinstance(result, Exception) for result in transaction.commit())
+
+    def open_one_leaf(self) -> None:
+        znodes = self.read()
+        public = [path for path in self._leaves if not znodes[path][0].startswith(SECRET)]
+        self._client.set_acls(self._rng.choice(public), OPEN_ACL_UNSAFE)
+
     def _list(self, root: str) -> list[str]:
         paths = [root]
         for path in paths:
@@ -119,6 +151,9 @@ ACCIDENTS: list[Callable[[Subtree], None]] = [
     Subtree.deploy_openly,
     Subtree.overwrite,
     Subtree.change_acls,
+    Subtree.delete_beside_counter,
+    Subtree.move_directory,
+    Subtree.open_one_leaf,
 ]
 
 

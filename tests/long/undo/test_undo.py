@@ -18,7 +18,15 @@ from pathlib import Path
 import pytest
 from kazoo.client import KazooClient
 
-from tests.long.undo.accidents import ACCIDENTS, CREDENTIALS, PAUSE_SECONDS, Subtree, Watcher, run_application
+from tests.long.undo.accidents import (
+    ACCIDENTS,
+    CREDENTIALS,
+    MISPLACED,
+    PAUSE_SECONDS,
+    Subtree,
+    Watcher,
+    run_application,
+)
 from tests.support.cli import Client, serving
 from tests.support.ensemble import RunningEnsemble
 from tests.support.recorded_acls import wait_for_acls
@@ -61,8 +69,10 @@ class Zooscope(ExitStack):
             history.evict(history.store.writer.resume_info.end[0])
 
 
-def undo(cli: Client, root: str, earlier: float, *, starts_with_time: bool) -> tuple[str, list[str]]:
+def undo(cli: Client, root: str, earlier: float, *, starts_with_time: bool, overwrites: bool) -> tuple[str, list[str]]:
     """Follow the advice of the command line. The accident began soon after ``earlier``.
+
+    ``overwrites`` is the user's answer if znodes differ.
 
     Return the transcript, and the paths that were left out because their data would have been exposed.
     """
@@ -80,7 +90,13 @@ def undo(cli: Client, root: str, earlier: float, *, starts_with_time: bool) -> t
         choices = [offer for at, offer in sorted(bursts) if datetime.fromisoformat(at).timestamp() > earlier]
         # A burst from before the accident is the last good deploy.
         offers = re.findall(r"(?:This keeps a burst .*?from (\S+) .*\n.*)?run: .*?zooscope (.*)", output)[::-1]
-        choices += [offer for at, offer in offers if not at or datetime.fromisoformat(at).timestamp() > earlier]
+        declined = "--existing skip" if overwrites else "--existing overwrite"
+        choices += [
+            # The user leaves out the heartbeat beforehand.
+            f"{offer} --exclude {root}/heartbeat" if overwrites and "--exclude" not in offer else offer
+            for at, offer in offers
+            if declined not in offer and (not at or datetime.fromisoformat(at).timestamp() > earlier)
+        ]
         choices += [
             f"{command} {name} {value}" for name, value in ANSWERS.items() if name in output and name not in command
         ]
@@ -163,19 +179,27 @@ def test_accidents_are_undone(
             if circumstance == "restart" and index == len(subtrees) // 2:
                 zooscope.close()
                 zooscope.start()
-            newer = client.exists(subtree.root) and client.create(f"{subtree.root}/newer")
+            if client.exists(subtree.root):
+                client.create(f"{subtree.root}/newer")
             watcher = Watcher(anonymous, subtree.paths)
-            transcript, excluded = undo(zooscope.cli, subtree.root, earlier, starts_with_time=rng.random() < 0.3)
+            damaged = {path for path, znode in subtree.read().items() if znode != copy[path]}
+            outside = {path: revision for path, revision in subtree.read_revisions().items() if path not in damaged}
+            transcript, excluded = undo(
+                zooscope.cli, subtree.root, earlier, starts_with_time=rng.random() < 0.3, overwrites=bool(damaged)
+            )
             busy_roots.remove(subtree.root)
             current = subtree.read()
             cause = CIRCUMSTANCES[circumstance]
             different = [path for path in copy if current.get(path) != copy[path]]
             wrong_data = [path for path in different if path not in current or current[path][0] != copy[path][0]]
             wrong_data = [path for path in wrong_data if path not in excluded]
+            misplaced = f"{subtree.root}/{MISPLACED}"
             problems = {
                 "unexplained": len(wrong_data if cause and re.search(cause, transcript) else different),
                 "leaked": len(watcher.list_leaks()),
-                "newer lost": int(bool(newer) and not client.exists(newer)),
+                "changed outside": len(outside.items() - subtree.read_revisions().items()),
+                # After a gap, nobody knows that the copy and the deletion were one transaction.
+                "unlisted": int(misplaced in outside and circumstance != "gap" and misplaced not in transcript),
             }
             commands = transcript.count("$ zooscope")
             print(f"{subtree.root}: {commands} commands, {len(different)} of {len(copy)} differ, {problems}")
