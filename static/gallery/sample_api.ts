@@ -70,9 +70,7 @@ export const JOBS = [
   job("w5", "import", "/config", {
     done: 431,
     total: 431,
-    message:
-      "3 znodes would be created, 2 overwritten; 424 are identical, 1 would be skipped, 1 is in conflict. " +
-      "Nothing was changed.",
+    message: "Overwrites 2 znodes, creates 3 and skips 1 in /config, and 1 needs a choice. Nothing was changed.",
     parameters: { dry_run: true },
     report: {
       counts: { create: 3, overwrite: 2, same: 424, skip: 1, conflict: 1 },
@@ -106,7 +104,7 @@ export const JOBS = [
   job("w6", "diff", "/config", {
     done: 500,
     total: 500,
-    message: "12 znodes differ, 1 is only on the left, 2 only on the right; 485 are identical.",
+    message: "12 znodes differ, 1 is only on the left, 2 are only on the right, 485 are identical.",
     parameters: { left: "/config", right: "/deep" },
     report: {
       counts: { same: 485, "only-left": 1, "only-right": 2, differs: 12 },

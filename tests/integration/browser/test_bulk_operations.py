@@ -110,14 +110,17 @@ def test_upload_directory_and_download_zip(operator: Page, client: KazooClient, 
     keyboard = operator.open(znode_url(ROOT_PATH)).tab.keyboard
     choose_action(operator, "Upload directory")
     choose_files(operator, "Directory to upload", tmp_path)
-    move_focus(operator, dialog(operator).get_by_label("Delete extra"))
-    keyboard.press("Space")
     assert find_accessibility_violations(operator, "dialog[open]") == []
     press_button(operator, "Dry run")
+    move_focus(operator, dialog(operator).locator("summary"))
+    keyboard.press("Enter")
+    move_focus(operator, dialog(operator).get_by_label("Delete extra"))
+    keyboard.press("Space")
+    expect(dialog(operator)).to_contain_text("Overwrites 1 znode, deletes 1 and creates 2 in /bulk.")
     press_button(operator, f"{ROOT_PATH}/schema.xml")
     expect(operator.find(".value-diff-data")).to_contain_text(re.compile("old schema.*new schema"))
-    press_button(operator, "Create 2, overwrite 1, delete 1")
-    expect(dialog(operator)).to_contain_text("Wrote 3 of 3 znodes to /bulk and deleted 1.")
+    press_button(operator, "Overwrite 1, delete 1, create 2")
+    expect(dialog(operator)).to_contain_text("Wrote 3 of 3 znodes to /bulk (1 overwritten) and deleted 1.")
     assert list_children(client) == ["lang", "schema.xml"]
 
     keyboard.press("Escape")
@@ -143,7 +146,7 @@ def test_upload_rejects_path_traversal_and_previews_valid_zip(
     choose_files(operator, "Zip to upload", tmp_path / "hostile.zip")
     press_button(operator, "Dry run")
     expect(dialog(operator).get_by_role("alert")).to_contain_text("'../escape' could point outside the directory")
-    press_button(operator, "Change options")
+    press_button(operator, "Back")
     choose_files(operator, "Zip to upload", tmp_path / "valid.zip")
     move_focus(operator, dialog(operator).get_by_label("Directory in the zip"))
     keyboard.type("conf")

@@ -264,7 +264,7 @@ def test_export_import_and_rename_subtree(operator: Page, demo: Demo, tmp_path: 
         expect(dialog(operator).get_by_label("To", exact=True)).to_have_value(f"{ROOT_PATH}/into/from")
         dialog(operator).get_by_label("To", exact=True).fill(f"{ROOT_PATH}/into")
         dialog(operator).get_by_role("button", name="Dry run").click()
-        expect(dialog(operator)).to_contain_text("2 to create")
+        expect(dialog(operator)).to_contain_text("Creates 2 znodes")
         assert client.get_children(f"{ROOT_PATH}/into") == []
         dialog(operator).get_by_role("button", name="Create 2 znodes").click()
         expect(dialog(operator)).to_contain_text("Imported 2 of 2 znodes")
@@ -273,8 +273,8 @@ def test_export_import_and_rename_subtree(operator: Page, demo: Demo, tmp_path: 
         operator.tab.keyboard.press("Escape")
         operator.tab.keyboard.press("F2")
         dialog(operator).get_by_label("New name").fill("onto")
-        dialog(operator).get_by_label("To confirm, type the source path").fill(f"{ROOT_PATH}/into")
         dialog(operator).get_by_role("button", name="Dry run").click()
+        dialog(operator).get_by_label("To confirm, type the source path").fill(f"{ROOT_PATH}/into")
         dialog(operator).get_by_role("button", name="Rename").click()
         expect(dialog(operator)).to_contain_text("Moved 3 znodes")
         expect(dialog(operator).get_by_role("heading")).to_contain_text("Rename")
@@ -342,7 +342,7 @@ def test_diff_copies_all_differences(operator: Page, demo: Demo) -> None:
         dialog(operator).get_by_label("Other path").fill(f"{ROOT_PATH}/new")
         dialog(operator).get_by_role("button", name="Diff").click()
         dialog(operator).get_by_role("button", name="Copy all to the left").click()
-        dialog(operator).get_by_role("button", name="Create 2, overwrite 1").click()
+        dialog(operator).get_by_role("button", name="Overwrite 1, create 2").click()
         expect(dialog(operator).get_by_role("button", name="Show in tree")).to_be_visible()
         client.sync(ROOT_PATH)
         assert [client.get(f"{ROOT_PATH}/old/{path}")[0] for path in ("x", "y/z")] == [b"2", b"3"]

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import contextlib
 import shutil
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -12,28 +10,14 @@ from kazoo.security import make_digest_acl
 from playwright.sync_api import Browser, expect
 
 from tests.integration.browser.accessibility import find_accessibility_violations
-from tests.integration.browser.conftest import DESKTOP_VIEWPORT, sign_in
-from tests.integration.browser.page import Page
+from tests.integration.browser.served import open_dashboard
 from tests.integration.conftest import Factory
-from tests.support.cli import Client, serving
+from tests.support.cli import Client
 from tests.support.ensemble import RunningEnsemble
 from tests.support.polling import wait_for
 from tests.support.recorded_acls import wait_for_acls
 
 pytestmark = pytest.mark.thorough
-
-
-@contextlib.contextmanager
-def open_dashboard(chromium: Browser, home: Path, ensemble: RunningEnsemble) -> Iterator[Page]:
-    with serving(home, "--zookeeper", ensemble.hosts, "--allow-changes") as serve:
-        link = serve.create_link("operator")
-        base = link.partition("/login")[0]
-        state = sign_in(chromium, link, base)
-        with chromium.new_context(storage_state=state, viewport=DESKTOP_VIEWPORT, reduced_motion="reduce") as context:
-            page = Page(context, base)
-            page.expected_errors.add("503")
-            yield page.open()
-            assert page.errors == []
 
 
 def test_lost_znodes_are_exported_and_restored(chromium: Browser, make_ensemble: Factory, tmp_path: Path) -> None:
@@ -61,7 +45,6 @@ def test_lost_znodes_are_exported_and_restored(chromium: Browser, make_ensemble:
         expect(dialog).to_contain_text("This state is from")
         page.button("Accept and continue").click()
 
-        page.button("Dry run").click()
         expect(page.button("Create 2 znodes")).to_be_visible()
         page.button("Create 2 znodes").click()
         expect(page.button("Show in tree")).to_be_visible()
@@ -97,8 +80,11 @@ def test_dry_run_is_applied_from_the_list_of_jobs(chromium: Browser, ensemble: R
         assert not client.exists("/app")
 
         cli.text(f"cp file:{file} /app --dry-run")
-        review("Dry run: import", "Create 2 znodes")
+        page.open().choose_from_account_menu("Jobs")
+        page.find(".tray-title", "Dry run: import").first.click()
+        expect(page.button("Create 2 znodes")).to_be_disabled()
         dialog.get_by_label("File of the dry run").set_input_files(file)
+        expect(page.button("Create 2 znodes")).to_be_enabled()
         apply("Create 2 znodes")
 
         owner = make_digest_acl("ann", "secret", all=True)

@@ -1,64 +1,229 @@
-"""Undo accidents in the browser, and compare the result with what a ZooKeeper client read before."""
+"""Follow each route of the guide in the browser, and compare the result with what a ZooKeeper client read before."""
 
 from __future__ import annotations
 
+import re
+import time
 from collections.abc import Iterator
+from datetime import datetime
+from pathlib import Path
 
 import pytest
 from kazoo.client import KazooClient
-from playwright.sync_api import expect
+from kazoo.security import OPEN_ACL_UNSAFE, make_acl, make_digest_acl
+from playwright.sync_api import Browser, Locator, Response, expect
 
+from tests.integration.browser.accessibility import find_accessibility_violations
 from tests.integration.browser.demo import Demo
 from tests.integration.browser.page import Page, znode_url
-from tests.support.recorded_acls import read_subtree
+from tests.integration.browser.served import open_dashboard
+from tests.support.cli import Client
+from tests.support.ensemble import RunningEnsemble
+from tests.support.recorded_acls import read_subtree, wait_for_acls
 from tests.support.trees import delete_subtree
+from zkbridge.features.history.restore_points import MAX_BURST_PAUSE_MS
 
-DELETED = "/accidents/deleted"
-OVERWRITTEN = "/accidents/overwritten"
+pytestmark = pytest.mark.thorough
 
 
 @pytest.fixture
 def client(demo: Demo) -> Iterator[KazooClient]:
     with demo.zookeeper() as client:
-        for root in (DELETED, OVERWRITTEN):
-            for number in range(20):
-                client.create(f"{root}/{number}", b"value %d" % number, makepath=True)
         yield client
         delete_subtree(client, "/accidents")
 
 
-@pytest.mark.thorough
-def test_half_finished_deletion_and_bulk_overwrite_are_undone(operator: Page, client: KazooClient) -> None:
-    original = read_subtree(client, "/accidents")
-    for number in range(12):
-        client.delete(f"{DELETED}/{number}")
-        client.set(f"{OVERWRITTEN}/{number}", b"wrong")
+@pytest.fixture
+def root(client: KazooClient, request: pytest.FixtureRequest) -> str:
+    """A subtree of 20 values. The tests share a history, so each has its own path."""
+    root = f"/accidents/{request.function.__name__.split('_')[1]}"
+    for number in range(20):
+        client.create(f"{root}/{number}", b"value %d" % number, makepath=True)
+    return root
+
+
+def choose_action(page: Page, path: str, name: str) -> Locator:
+    page.tab.set_viewport_size({"width": 1366, "height": 768})
+    page.open(znode_url(path))
+    page.button("Actions", exact=True).click()
+    page.tab.get_by_role("menuitem", name=name).click()
+    return page.find("dialog[open]")
+
+
+def expect_changed_line(dialog: Locator, old: str, new: str) -> None:
+    """Check that the line and everything else is visible without scrolling."""
+    for side, text in (("a", old), ("b", new)):
+        line = dialog.locator(f".cm-merge-{side} .cm-changedLine")
+        expect(line).to_have_text(text)
+        expect(line).to_be_in_viewport(ratio=1)
+    assert dialog.evaluate("element => element.scrollHeight <= element.clientHeight")
+
+
+def test_deletion_in_two_steps_is_found_from_the_search(operator: Page, client: KazooClient, root: str) -> None:
+    original = read_subtree(client, root)
+    for number in range(15):
+        client.delete(f"{root}/{number}")
+    time.sleep(MAX_BURST_PAUSE_MS / 1000 + 1)
+    client.delete(root, recursive=True)
+
+    operator.open("/znodes").tab.get_by_role("combobox", name="Search znodes").fill("accidents/deletion")
+    operator.find(".search-deleted button", root).click()
+    expect(operator.find(".history [data-kind=created]").get_by_role("button", name="Restore")).to_have_count(0)
+    operator.button("Restore to before this…").click()
     dialog = operator.find("dialog[open]")
+    dialog.get_by_role("button", name="15 deletions").click()
+    dialog.get_by_role("button", name="Restore 21 znodes").click()
+    expect(dialog).to_contain_text(re.compile(rf"Restored 21 of 21 znodes to {root}, as of [-\d]+ [:\d]+ UTC"))
+    assert read_subtree(client, root) == original
 
-    operator.open(znode_url(DELETED))
-    operator.button("Actions", exact=True).click()
-    operator.tab.get_by_role("menuitem", name="Restore…").click()
-    dialog.get_by_label("12 deletions").check()
-    dialog.get_by_role("button", name="Restore 12 znodes").click()
-    expect(dialog).to_contain_text(f"Restored 12 of 12 znodes to {DELETED}, as of")
 
-    operator.open(znode_url(OVERWRITTEN))
+def test_counter_is_kept_by_choice(operator: Page, client: KazooClient, root: str) -> None:
+    client.delete(f"{root}/1")
+    for value in range(1001, 1013):
+        client.set(f"{root}/2", b"%d" % value)
+    dialog = choose_action(operator, root, "Restore…")
+    expect(dialog).to_contain_text("also sets those znodes back")
+    dialog.get_by_role("button", name="1 deletion").click()
+    expect_changed_line(dialog, "1012", "value 2")
+    expect(dialog.locator("[type=submit]")).to_be_disabled()
+    expect(dialog.get_by_role("alert")).to_have_count(0)
+    assert "--" not in dialog.inner_text()
+    assert find_accessibility_violations(operator, "dialog[open]") == []
+    dialog.get_by_label("Keep").check()
+    dialog.get_by_role("button", name="Restore 1 znode").click()
+    expect(dialog).to_contain_text("Restored 1 of 1 znode")
+    assert [read_subtree(client, root)[f"{root}/{number}"][0] for number in (1, 2)] == [b"value 1", b"1012"]
+
+
+def test_overwrite_beside_heartbeats_needs_no_failed_attempt(operator: Page, client: KazooClient, root: str) -> None:
+    original = read_subtree(client, root)
+    for number in range(12):
+        client.set(f"{root}/{number}", b"wrong")
+    client.set(f"{root}/18", b"beat")
+    dialog = choose_action(operator, root, "Restore…")
+    dialog.get_by_role("button", name="13 overwrites").click()
+    dialog.get_by_role("radio", name="Overwrite").check()
+    expect(dialog).to_contain_text(f"Overwrites 13 znodes in {root}.")
+    expect_changed_line(dialog, "wrong", "value 0")
+    dialog.get_by_label(f"Restore {root}/18").click()
+    submit = dialog.get_by_role("button", name="Restore 12 znodes")
+    expect(submit).to_be_enabled()
+    for number in (18, 19):  # The plan found the second one identical.
+        client.set(f"{root}/{number}", b"later beat")
+        original[f"{root}/{number}"] = (b"later beat", OPEN_ACL_UNSAFE)
+    submit.click()
+    expect(dialog).to_contain_text(f"Restored 12 of 12 znodes to {root} (12 overwritten)")
+    expect(dialog.locator("[data-status=rewritten]")).to_contain_text(f"{root}/19")
+    assert read_subtree(client, root) == original
+
+
+def test_row_of_the_history_offers_its_whole_burst(operator: Page, client: KazooClient, root: str) -> None:
+    original = read_subtree(client, root)
+    for number in range(12):
+        client.set(f"{root}/{number}", b"wrong")
+    dialog = operator.open(znode_url(root)).find("dialog[open]")
     operator.tab.get_by_role("tab", name="History").click()
     operator.button("Include descendants").click()
     operator.find(".history [data-kind=data]").nth(3).get_by_role("button", name="Restore").click()
     dialog.get_by_role("button", name="Undo the whole burst").click()
-    dialog.locator("[name=existing][value=overwrite]").check()
+    expect(dialog).to_contain_text("12 znodes differ")
+    dialog.get_by_role("radio", name="Overwrite").check()
     submit = dialog.get_by_role("button", name="Restore 12 znodes")
     expect(submit).to_be_enabled()
-    client.set(f"{OVERWRITTEN}/19", b"value 19")  # Like a heartbeat, this is a conflict.
+    client.set(f"{root}/0", b"value 0")
     submit.click()
     dialog.get_by_role("button", name="Leave out 1 znode").click()
-    expect(dialog).to_contain_text("1 znode will be skipped: left out")
-    dialog.get_by_label("Also leave out").fill(f"{OVERWRITTEN}/18*")
-    expect(submit).to_be_disabled()
-    dialog.get_by_role("button", name="Preview without this").click()
-    expect(dialog).to_contain_text("2 znodes will be skipped: left out")
-    client.set(f"{OVERWRITTEN}/18", b"value 18")
-    submit.click()
-    expect(dialog).to_contain_text("Restored 12 of 12 znodes")
-    assert read_subtree(client, "/accidents") == original
+    dialog.get_by_role("button", name="Restore 11 znodes").click()
+    expect(dialog).to_contain_text("Restored 11 of 11 znodes")
+    assert read_subtree(client, root) == original
+
+
+def test_acl_is_restored_to_an_entered_time(operator: Page, client: KazooClient, root: str) -> None:
+    client.set_acls(f"{root}/3", [make_acl("world", "anyone", read=True, admin=True)])
+    original = read_subtree(client, root)
+    moment = int(time.time()) + 1  # The field has a resolution of one second.
+    time.sleep(moment + 0.1 - time.time())
+    client.set_acls(f"{root}/3", OPEN_ACL_UNSAFE)
+    dialog = choose_action(operator, root, "Restore…")
+    dialog.get_by_label("Time").fill(datetime.fromtimestamp(moment).isoformat().removesuffix(":00"))  # noqa: DTZ006
+    dialog.get_by_role("button", name="Preview this time").click()
+    expect(dialog.locator(".value-diff-acls .acl-raw")).to_have_text(["world:anyone rwcda", "world:anyone r···a"])
+    dialog.get_by_role("radio", name="Overwrite").check()
+    dialog.get_by_role("button", name="Restore 1 znode").click()
+    expect(dialog).to_contain_text("Restored 1 of 1 znode")
+    assert read_subtree(client, root) == original
+
+
+def test_move_is_undone_by_moving_back(operator: Page, client: KazooClient, root: str) -> None:
+    original = read_subtree(client, root)
+
+    def move(source: str, destination: str) -> None:
+        dialog = choose_action(operator, source, "Move to…")
+        dialog.get_by_label("To", exact=True).fill(destination)
+        dialog.get_by_role("button", name="Dry run").click()
+        dialog.get_by_label("To confirm").fill(source)
+        dialog.get_by_role("button", name="Move", exact=True).click()
+        expect(dialog).to_contain_text("Moved 1 znode")
+
+    move(f"{root}/1", f"{root}/2/misplaced")
+    dialog = choose_action(operator, root, "Restore…")
+    dialog.get_by_role("button", name="1 deletion").click()
+    expect(dialog.locator("[data-status=extra]")).to_contain_text(f"{root}/2/misplaced")
+    move(f"{root}/2/misplaced", f"{root}/1")
+    assert read_subtree(client, root) == original
+
+
+def test_copy_shows_its_changed_lines(operator: Page, client: KazooClient, root: str) -> None:
+    for name in ("staging", "production"):
+        client.create(f"{root}/{name}/checkout", f"pool=5\ndb={name}-db\n".encode(), makepath=True)
+        client.create(f"{root}/{name}/payments", name.encode())
+    dialog = choose_action(operator, f"{root}/staging", "Copy to…")
+    dialog.get_by_label("To", exact=True).fill(f"{root}/production")
+    dialog.get_by_role("button", name="Dry run").click()
+    expect_changed_line(dialog, "db=production-db", "db=staging-db")
+    dialog.get_by_role("radio", name="Overwrite").check()
+    expect(dialog).to_contain_text(f"Overwrites 2 znodes in {root}/production.")
+    dialog.get_by_role("button", name="payments").click()
+    expect_changed_line(dialog, "production", "staging")
+    dialog.get_by_role("button", name="Overwrite 2 znodes").click()
+    expect(dialog).to_contain_text("Copied 2 of 2 znodes")
+    assert read_subtree(client, f"{root}/production")[f"{root}/production/payments"][0] == b"staging"
+
+
+def test_reviews_show_no_value_or_digest_that_the_user_may_not_see(
+    chromium: Browser, ensemble: RunningEnsemble, tmp_path: Path
+) -> None:
+    digest = make_digest_acl("ann", "password", all=True)
+    with ensemble.client() as client:
+        client.create("/app")
+        client.create("/app/shared", b"public", [*OPEN_ACL_UNSAFE, digest])
+        for name in ("locked", "redacted"):
+            client.create(f"/app/{name}", b"top secret")
+        with open_dashboard(chromium, tmp_path, ensemble, ZOOSCOPE_REDACTED="/app/redacted") as page:
+            cli = Client(tmp_path)
+            wait_for_acls(cli, "/app/shared")
+            client.set_acls("/app/locked", [digest])
+            cli.run("get /app/locked")  # Zooscope notices that the recorded value is now for admins only.
+
+            def check_rows(dialog: Locator) -> None:
+                for name, shown in (("shared", "digest:ann:"), ("locked", "Not written"), ("redacted", "redacted")):
+                    row = dialog.get_by_role("button", name=name)
+                    row.click()
+                    expect(row).to_have_attribute("aria-current", "true")
+                    expect(dialog.locator(".review-values")).to_contain_text(shown)
+                bodies = [response.text() for response in responses]
+                assert len(bodies) >= 3
+                assert not re.search(f"{re.escape(digest.id.id)}|top secret|dG9wIHNlY3JldA", str(bodies))
+                responses.clear()
+
+            responses: list[Response] = []
+            page.tab.on("response", lambda response: "/values?" in response.url and responses.append(response))
+            dialog = choose_action(page, "/app", "Copy to…")
+            dialog.get_by_label("To", exact=True).fill("/copy")
+            dialog.get_by_role("button", name="Dry run").click()
+            check_rows(dialog)
+            client.delete("/app/shared")
+            client.delete("/app/locked")
+            dialog = choose_action(page, "/app", "Restore…")
+            dialog.locator(".review-bursts button").first.click()
+            check_rows(dialog)

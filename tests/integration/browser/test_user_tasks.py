@@ -169,7 +169,7 @@ def test_restore_deleted_subtree_from_export(operator: Page, client: KazooClient
     expect(dialog.get_by_label("To", exact=True)).to_have_value(jobs)
     user.click(operator.button("Dry run"))
     expect(dialog).to_contain_text(f"Missing parents would also be created: {ROOT_PATH}/app.")
-    expect(dialog).to_contain_text(f"First new znodes: {jobs}, {jobs}/000, {jobs}/001.")
+    expect(dialog).to_contain_text(f"Creates 301 znodes in {jobs}.")
     user.click(operator.button("Create 301 znodes"))
     expect(dialog).to_contain_text(f"Imported 301 of 301 znodes to {jobs}.")
     client.sync(jobs)  # The client's server may not have applied the bridge's writes yet.
@@ -352,12 +352,12 @@ def test_diff_subtrees_and_copy_differences(operator: Page, client: KazooClient)
     expect(dialog.locator(".cm-merge-b .cm-changedLine")).to_have_text('  "pool": 50')
     user.click(dialog.get_by_role("button", name=f"Write to {ROOT_PATH}/production/db"))
     expect(dialog.locator(".report li[data-status]", has_text="db")).to_have_count(0)
-    expect(dialog.locator(".report-counts")).to_contain_text("0 differ")
+    expect(dialog.locator(".report-counts")).not_to_contain_text("differ")
     assert client.get(f"{ROOT_PATH}/production/db")[0] == b'{"host":"db","pool":20}'
     user.press("Enter")  # The focus has moved to the next difference.
     user.click(dialog.get_by_role("button", name=f"Copy recursively to {ROOT_PATH}/production/flags"))
     user.click(dialog.get_by_role("button", name="Copy 2 znodes to"))
-    expect(dialog.locator(".report-counts")).to_contain_text("0 only on the left")
+    expect(dialog.locator(".report-counts")).not_to_contain_text("only on the left")
     assert client.get(f"{ROOT_PATH}/production/flags/beta")[0] == b"on"
     assert user.steps == 10
 

@@ -43,6 +43,7 @@ from tests.tools.screenshots.docs_output import update_pages
 IMAGES = ROOT / "docs/images"
 VIEWPORT: ViewportSize = {"width": 1440, "height": 810}
 PHONE_VIEWPORT: ViewportSize = {"width": 390, "height": VIEWPORT["height"]}
+REVIEW_VIEWPORT: ViewportSize = {"width": 1366, "height": 680}
 GAP_PX = 24
 
 # The guides also show features that are off by default.
@@ -89,6 +90,13 @@ def save(page: Page, name: str, element: Locator | None = None) -> None:
     page.tab.wait_for_timeout(SETTLE_MS)
     reduce_colors(decode((element or page.tab).screenshot())).save(IMAGES / name, optimize=True)
     print(name, flush=True)
+
+
+def save_review(page: Page, name: str) -> None:
+    page.tab.set_viewport_size(REVIEW_VIEWPORT)
+    page.find(".review-values .cm-merge-b").wait_for()
+    save(page, name, page.find("dialog[open]"))
+    page.tab.set_viewport_size(VIEWPORT)
 
 
 def open_action(page: Page, path: str, action: str) -> Locator:
@@ -198,7 +206,17 @@ def capture_znodes(page: Page, cluster: SampleCluster, directory: Path) -> None:
     dialog.locator("[type=file]").set_input_files(export)
     dialog.get_by_role("textbox").first.fill("/config/qa")
     dialog.locator("[type=submit]").click()
-    save(page, "export-import.png", dialog)
+    dialog.get_by_role("button", name="checkout").click()
+    save_review(page, "export-import.png")
+
+    dialog = open_action(page, "/config/staging", "copy")
+    dialog.get_by_role("textbox").first.fill("/config/production")
+    dialog.locator("[type=submit]").click()
+    save_review(page, "copy.png")
+
+    dialog = open_action(page, "/config/production", "restore")
+    dialog.locator(".review-bursts button").first.click()
+    save_review(page, "restore.png")
 
     path = "/config/production/rate-limits"
     cluster.put(path, {"per_user": 100, "per_ip": 500})

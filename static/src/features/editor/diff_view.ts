@@ -114,6 +114,7 @@ export interface DiffView {
 interface DiffViewOptions {
   widthPx: number;
   collapseUnchanged: boolean;
+  minCollapsedLines?: number;
   /** The accessible names of the two sides. */
   leftLabel: string;
   rightLabel: string;
@@ -126,13 +127,16 @@ interface DiffViewOptions {
 export function createDiffView(
   container: HTMLElement,
   { left, right, syntax }: DiffTexts,
-  { widthPx, collapseUnchanged, leftLabel, rightLabel }: DiffViewOptions,
+  { widthPx, collapseUnchanged, minCollapsedLines = 8, leftLabel, rightLabel }: DiffViewOptions,
 ): DiffView {
   const root = container.shadowRoot ?? container.attachShadow({ mode: "open" });
   root.replaceChildren();
   root.adoptedStyleSheets = [];
   // CodeMirror collapses stretches of at least `minSize` unchanged lines, and keeps `margin` lines around each change.
-  const config = { gutter: true, ...(collapseUnchanged ? { collapseUnchanged: { margin: 3, minSize: 8 } } : {}) };
+  const config = {
+    gutter: true,
+    ...(collapseUnchanged ? { collapseUnchanged: { margin: 3, minSize: minCollapsedLines } } : {}),
+  };
   let view: MergeView | EditorView;
   if (widthPx >= MIN_TWO_COLUMN_WIDTH_PX) {
     const createSide = (doc: string, label: string, className: string) => ({
@@ -205,6 +209,8 @@ export const renderSideBySideDiff: DiffRenderer = async (container, api, path, l
   const view = createDiffView(container, texts, {
     widthPx: container.clientWidth,
     collapseUnchanged: true,
+    // A review can have room for only a few lines, which must include the first change.
+    minCollapsedLines: 2,
     leftLabel: "Left side",
     rightLabel: "Right side",
   });

@@ -1,35 +1,31 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import type { AclEntryRequest, Job, JobResponse, Plan } from "../../api/endpoints";
-import { escapeInvisible, renderZnodePath } from "../../format/names";
+import { escapeInvisible } from "../../format/names";
 import { formatExactTime } from "../../playback/point_in_time";
 import { Dialog } from "../../ui/dialog";
 import { FormController, note, pathHeading } from "../../ui/form";
-import { confirmPathField, fileField, textField } from "../../ui/form_fields";
+import { confirmPathField, textField } from "../../ui/form_fields";
 import { BackupController } from "./backup_controller";
 import { describeApplyButton } from "./dry_run_form";
 import { JobDialog } from "./job_dialog";
 import { jobTitle, operationVerb, renderWriteWarnings } from "./job_summary";
 
-/** Applies a dry run whose form is gone. It asks for what the backend does not keep: a file, or new passwords. */
+/** Applies the dry run of a deletion or an ACL change whose form is gone. The backend does not keep new passwords. */
 @customElement("zs-apply-dialog")
 export class ApplyDialog extends Dialog {
   /** Reuses the styles of the import dialog. */
   readonly kind = "import";
 
   @state() private confirmation = "";
-  @state() private selectedFile: File | null = null;
   /** By the index of the ACL entry. */
   @state() private passwords: Readonly<Record<number, string>> = {};
 
   private readonly backup = new BackupController(this, () => [this.dryRun.path]);
   private readonly form = new FormController<JobResponse>(this, {
     describe: () => jobTitle(this.dryRun),
-    isValid: () =>
-      (!this.needsConfirmation || this.confirmation === this.dryRun.path) &&
-      (!this.plan.needs_file || this.file !== null) &&
-      !this.backup.isRunning,
-    send: () => this.services.jobs.apply(this.plan, this.buildInput(), this.file),
+    isValid: () => (!this.needsConfirmation || this.confirmation === this.dryRun.path) && !this.backup.isRunning,
+    send: () => this.services.jobs.send(this.plan.endpoint, { ...this.plan.parameters, ...this.buildInput() }),
     onSuccess: ({ job }) => this.services.dialogs.open(new JobDialog(job.id)),
   });
 
@@ -44,10 +40,6 @@ export class ApplyDialog extends Dialog {
     return "confirm" in this.plan.parameters;
   }
 
-  private get file(): File | null {
-    return this.selectedFile ?? this.services.jobs.uploads.get(this.dryRun.id) ?? null;
-  }
-
   private get aclEntries(): readonly AclEntryRequest[] {
     return this.dryRun.kind === "subtree.acl" ? (this.plan.parameters["acl"] as AclEntryRequest[]) : [];
   }
@@ -56,12 +48,11 @@ export class ApplyDialog extends Dialog {
     const { dryRun, plan } = this;
     const { label = "Apply", variant } = describeApplyButton(dryRun) ?? {};
     const setConfirmation = (text: string) => (this.confirmation = text);
-    const fields = html`${pathHeading(operationVerb(dryRun), dryRun.path, "?")} ${this.renderDestination()}
+    const fields = html`${pathHeading(operationVerb(dryRun), dryRun.path, "?")}
       <p>${dryRun.message}</p>
       ${renderWriteWarnings([dryRun])}
       ${note("plain", `This dry run expires at ${formatExactTime(plan.expires_at, this.view.serverNow)}.`)}
       ${dryRun.kind === "subtree.delete" ? this.backup.render() : nothing}
-      ${plan.needs_file ? this.renderFile() : nothing}
       ${this.aclEntries.map((entry, index) => this.renderPassword(entry, index))}
       ${
         this.needsConfirmation
@@ -76,20 +67,6 @@ export class ApplyDialog extends Dialog {
       pendingLabel: this.backup.pendingLabel,
       ...(this.needsConfirmation ? {} : { focus: "cancel" }),
     });
-  }
-
-  private renderDestination(): TemplateResult | typeof nothing {
-    const { to, cluster } = this.plan.parameters;
-    if (typeof to !== "string" || this.dryRun.kind === "subtree.import") return nothing;
-    const clusterSuffix = typeof cluster === "string" && cluster ? ` on ${escapeInvisible(cluster)}` : "";
-    return html`<p class="dialog-subject">To ${renderZnodePath(to)}${clusterSuffix}</p>`;
-  }
-
-  private renderFile(): TemplateResult {
-    return html`<fieldset class="payload">
-      <legend>The same file as in the dry run</legend>
-      ${fileField("File of the dry run", this.file, (file) => (this.selectedFile = file))}
-    </fieldset>`;
   }
 
   private renderPassword({ user, password }: AclEntryRequest, index: number): TemplateResult | typeof nothing {

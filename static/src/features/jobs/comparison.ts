@@ -1,5 +1,5 @@
 // Loads the two versions of a znode that a diff compares. Each version is a "side". It comes from the live tree, the
-// history, an export file or a zip.
+// history or an export file.
 import type { ApiClient } from "../../api/client";
 import type { Difference, Job } from "../../api/endpoints";
 import { type AclEntry, aclsEqual, isMaskedDigest } from "../../format/acl";
@@ -45,7 +45,7 @@ export type Comparison =
   // Both sides are live znodes.
   | { kind: "two-subtrees"; left: DiffSide; right: DiffSide }
   // The left side is the live znode, and the right side is from an uploaded file.
-  | { kind: "export-file" | "zip-upload"; left: DiffSide; right: DiffSide }
+  | { kind: "export-file"; left: DiffSide; right: DiffSide }
   // Both sides are from the history, and the left side is the earlier one.
   | { kind: "two-times"; left: DiffSide; right: DiffSide; isDeletedNow: boolean };
 
@@ -56,16 +56,12 @@ export type Comparison =
 export async function loadComparison(services: Services, job: Job, difference: Difference): Promise<Comparison> {
   const { api } = services;
   const { parameters } = job;
-  const { left: leftRoot = job.path, right: rightRoot, directory: zipDirectory } = parameters;
+  const { left: leftRoot = job.path, right: rightRoot } = parameters;
   const { path: relativePath, differs: differingProperties = [] } = difference;
   const path = resolvePath(String(leftRoot), relativePath);
   const file = services.jobs.uploads.get(job.id);
   const loadingLive = loadLiveSide(api, path);
 
-  if (file && typeof zipDirectory === "string") {
-    const [left, right] = await Promise.all([loadingLive, loadZipSide(file, path, zipDirectory, relativePath)]);
-    return { kind: "zip-upload", left, right };
-  }
   if (file) {
     // If a property such as the ACL differs, the job must have found the znode in the file.
     const mustExistInFile = differingProperties.length > 0;
@@ -117,7 +113,12 @@ async function loadHistorySide(api: ApiClient, path: string, atMs: number): Prom
  * Loads a znode from an export file. `mustExist` means that the backend's diff found the znode in the file. If the
  * browser then cannot find it, the file must be in another tool's format, which only the backend can read.
  */
-async function loadFileSide(file: File, path: string, relativePath: string, mustExist: boolean): Promise<DiffSide> {
+export async function loadFileSide(
+  file: File,
+  path: string,
+  relativePath: string,
+  mustExist: boolean,
+): Promise<DiffSide> {
   const znode = await findExportedZnode(file, relativePath);
   if (!znode && mustExist) {
     return createUnreadableFileSide(path, "Values can be previewed only for files in Zooscope’s export format.");
@@ -125,18 +126,6 @@ async function loadFileSide(file: File, path: string, relativePath: string, must
   if (!znode) return { ...createSide("file", path, { exists: false }), caption: "not in the file" };
   const data = znode.base64 ? fromBase64(znode.base64) : new TextEncoder().encode(znode.text ?? "");
   return { ...createSide("file", path, { ...znode, exists: true }), data, caption: "" };
-}
-
-/** Loads a znode from an uploaded zip. `relativePath` is relative to `directory`, a folder within the zip. */
-async function loadZipSide(zip: File, path: string, directory: string, relativePath: string): Promise<DiffSide> {
-  try {
-    const { findZippedZnode } = await import("./zip_reader");
-    const data = await findZippedZnode(zip, `${directory}/${relativePath}`);
-    const side = createSide("file", path, { exists: data !== null });
-    return data ? { ...side, data, caption: "" } : side;
-  } catch {
-    return createUnreadableFileSide(path, "The browser cannot read this file from the zip.");
-  }
 }
 
 function createUnreadableFileSide(path: string, error: string): DiffSide {

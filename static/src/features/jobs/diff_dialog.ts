@@ -16,7 +16,8 @@ import type { TimeRange } from "../../ui/navigation";
 import type { Services } from "../../ui/services";
 import { ZnodeSubscription } from "../../ui/topic_controller";
 import { type FollowUp, JobDialog } from "./job_dialog";
-import { toClusterChoice, TransferDialog } from "./transfer_dialog";
+import { ReviewDialog } from "./review_dialog";
+import { toClusterChoice } from "./transfer_dialog";
 
 type DiffSource = "path" | "file" | "past";
 
@@ -212,7 +213,8 @@ function getCopyFollowUps(services: Services, job: Job, paths: { left: string; r
   const offerCopy = (source: "left" | "right", destination: "left" | "right"): FollowUp[] => {
     const hasZnodesToCopy = (counts["differs"] ?? 0) > 0 || (counts[`only-${source}`] ?? 0) > 0;
     if (!hasZnodesToCopy || !services.permissions.paths.allowsInSubtree("subtree.copy", paths[destination])) return [];
-    const onClick = () => services.dialogs.open(new TransferDialog("copy", paths[source], paths[destination]));
+    const parameters = { path: paths[source], to: paths[destination], existing: "overwrite" } as const;
+    const onClick = () => services.dialogs.open(new ReviewDialog("copy", parameters));
     return [{ label: `Copy all to the ${destination}…`, variant: "quiet", onClick }];
   };
   return [...offerCopy("right", "left"), ...offerCopy("left", "right")];

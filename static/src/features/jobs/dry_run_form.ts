@@ -1,18 +1,17 @@
-// The parts of the dialogs that write a subtree: the destination, the options, and the dry run that precedes the job.
-import { html, nothing, type ReactiveControllerHost, type TemplateResult } from "lit";
-import type { Outcome } from "../../api/client";
-import type { Job, JobResponse } from "../../api/endpoints";
+// The parts of the dialogs that write a subtree: the destination, and the dry run that precedes the job.
+import { html, nothing, type TemplateResult } from "lit";
+import type { Job } from "../../api/endpoints";
 import { renderZnodePath } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
 import { getPathError, parentOf } from "../../format/paths";
 import type { AppComponent } from "../../ui/app_component";
 import type { Dialog } from "../../ui/dialog";
-import { FormController } from "../../ui/form";
-import { checkbox, type Choice, radioGroup, textField, type TextFieldOptions } from "../../ui/form_fields";
+import { form, formButtons } from "../../ui/form";
+import { textField, type TextFieldOptions } from "../../ui/form_fields";
 import { ZnodeSubscription } from "../../ui/topic_controller";
 import { renderWriteWarning } from "../../ui/write_warning";
 import { type FollowUp, JobDialog } from "./job_dialog";
-import { isDryRun, isRename } from "./job_summary";
+import { isDryRun, isRename, isRestore } from "./job_summary";
 
 interface DestinationOptions {
   initialPath: string;
@@ -104,188 +103,30 @@ export class DestinationField {
   }
 }
 
-type FallbackAcl = "fail" | "inherit" | "open";
-type ExistingAcls = "fail" | "apply" | "keep";
-
-/** How a job handles existing znodes, ephemeral znodes and ACLs. The field names are those of the API. */
-interface WriteOptionValues {
-  existing: "fail" | "skip" | "overwrite";
-  ephemerals: "skip" | "persistent";
-  acl: boolean;
-  /** What a new znode gets if its ACL cannot be copied. It is absent until the user has chosen. */
-  fallback_acl?: FallbackAcl;
-  existing_acls?: ExistingAcls;
-  expose_data?: boolean;
-}
-
-const EXISTING_CHOICES: readonly Choice<WriteOptionValues["existing"]>[] = [
-  { value: "fail", label: "abort", description: "Abort if an existing znode differs." },
-  { value: "skip", label: "skip", description: "Keep existing znodes and create missing ones." },
-  { value: "overwrite", label: "overwrite", description: "Replace the data and ACL of existing znodes." },
-];
-
-const EPHEMERAL_CHOICES: readonly Choice<WriteOptionValues["ephemerals"]>[] = [
-  { value: "skip", label: "skip", description: "Do not copy ephemeral znodes." },
-  { value: "persistent", label: "make persistent", description: "Create persistent znodes instead." },
-];
-
-const FALLBACK_ACL_CHOICES: readonly Choice<FallbackAcl>[] = [
-  { value: "inherit", label: "inherit", description: "Use the parent’s ACL, which may be less strict than their own." },
-  { value: "open", label: "open", description: "Any client can read and modify them." },
-];
-
-const EXISTING_ACL_CHOICES: readonly Choice<ExistingAcls>[] = [
-  { value: "keep", label: "keep", description: "Overwrite only the data." },
-  { value: "apply", label: "apply", description: "Set the source’s ACLs, although they may grant more." },
-];
-
-/** The statuses that block a job until the user has made a choice about ACLs. */
-const ACL_CHOICE_STATUSES = ["no-acl", "wider-acl", "exposed"] as const;
-
-/** The form fields that are common to copying, moving, importing and restoring a subtree. */
-export class WriteOptions {
-  values: Readonly<WriteOptionValues> = { existing: "fail", ephemerals: "skip", acl: true };
-  private readonly offered = new Set<(typeof ACL_CHOICE_STATUSES)[number]>();
-
-  constructor(private readonly host: ReactiveControllerHost) {}
-
-  set(changes: Partial<WriteOptionValues>): void {
-    this.values = { ...this.values, ...changes };
-    this.host.requestUpdate();
-  }
-
-  /** Offers the choices about ACLs that this dry run needs from now on. */
-  review({ report }: Job): void {
-    for (const status of ACL_CHOICE_STATUSES) if (report?.counts[status]) this.offered.add(status);
-    this.host.requestUpdate();
-  }
-
-  /** Place these above the other fields, so that the first open choice gets the focus when the form returns. */
-  renderAclChoices(): TemplateResult {
-    return html`${this.renderFallbackAcl()} ${this.renderExistingAcls()} ${this.renderExposeData()}`;
-  }
-
-  private renderExistingAcls(): TemplateResult | typeof nothing {
-    if (!this.offered.has("wider-acl") && !this.values.existing_acls) return nothing;
-    const selected = this.values.existing_acls ?? "fail";
-    return radioGroup(
-      "existing-acls",
-      "ACLs of existing znodes",
-      selected,
-      EXISTING_ACL_CHOICES,
-      (choice) => this.set({ existing_acls: choice }),
-      { autofocus: selected === "fail" },
-    );
-  }
-
-  private renderExposeData(): TemplateResult | typeof nothing {
-    const { expose_data: isChosen } = this.values;
-    if (!this.offered.has("exposed") && isChosen === undefined) return nothing;
-    const description = "Clients that cannot read it at the source will be able to read it here.";
-    return html`<fieldset class="choices">
-      <legend>Private data</legend>
-      ${checkbox("Expose data", description, isChosen ?? false, (value) => this.set({ expose_data: value }), { autofocus: !isChosen })}
-    </fieldset>`;
-  }
-
-  private renderFallbackAcl(): TemplateResult | typeof nothing {
-    if (!this.offered.has("no-acl") && !this.values.fallback_acl) return nothing;
-    const selected = this.values.fallback_acl ?? "fail";
-    return radioGroup(
-      "fallback-acl",
-      "New znodes whose ACL is unavailable",
-      selected,
-      FALLBACK_ACL_CHOICES,
-      (choice) => this.set({ fallback_acl: choice }),
-      { autofocus: selected === "fail" },
-    );
-  }
-
-  renderAll(): TemplateResult {
-    return html`${this.renderExisting()} ${this.renderEphemerals()} ${this.renderAcl()}`;
-  }
-
-  renderExisting(): TemplateResult {
-    return radioGroup("existing", "Existing znodes", this.values.existing, EXISTING_CHOICES, (existing) =>
-      this.set({ existing }),
-    );
-  }
-
-  renderEphemerals(): TemplateResult {
-    return radioGroup("ephemerals", "Ephemeral znodes", this.values.ephemerals, EPHEMERAL_CHOICES, (ephemerals) =>
-      this.set({ ephemerals }),
-    );
-  }
-
-  renderAcl(): TemplateResult {
-    const description =
-      this.values.fallback_acl === "open"
-        ? "Otherwise, any client can read and modify all new znodes."
-        : "Otherwise, new znodes inherit their parent’s ACL.";
-    return html`<fieldset class="choices">
-      <legend>ACLs</legend>
-      ${checkbox("Include ACLs", description, this.values.acl, (acl) => this.set({ acl }))}
-    </fieldset>`;
-  }
-}
-
-export function needsAclChoice({ report }: Job): boolean {
-  return ACL_CHOICE_STATUSES.some((status) => report?.counts[status]);
-}
+/** The statuses that block a job until the user has made a choice. */
+const UNDECIDED_STATUSES = ["conflict", "no-acl", "wider-acl", "exposed"];
 
 /** The fields that make a request a dry run, or the application of one. */
 export type JobPhase = { dry_run: true } | { dry_run_id: string };
 
-interface DryRunFormOptions {
-  /** Names the operation in notifications. */
-  describe(): string;
-  isValid(): boolean;
-  writeOptions?: WriteOptions;
-  send(phase: JobPhase): Promise<Outcome<JobResponse>>;
-}
-
-/** A form that starts a dry run. From its report, the user can apply the changes or return to the form. */
-export class DryRunForm {
-  private readonly form: FormController<JobResponse>;
-
-  constructor(host: Dialog, options: DryRunFormOptions) {
-    this.form = new FormController(host, {
-      describe: () => options.describe(),
-      isValid: () => options.isValid(),
-      send: () => options.send({ dry_run: true }),
-      onSuccess: ({ job }) =>
-        showDryRun(host, job, (phase) => void this.form.submit(() => options.send(phase)), options.writeOptions),
-    });
-  }
-
-  render(fields: unknown, pendingLabel = ""): TemplateResult {
-    return this.form.render(fields, { label: "Dry run", pendingLabel });
-  }
-
-  submit(): void {
-    void this.form.submit();
-  }
+/** Renders a form whose submission only opens the review of a dry run. */
+export function renderReviewForm(
+  host: Dialog,
+  fields: unknown,
+  { isValid, openReview, pendingLabel = "" }: { isValid: () => boolean; openReview: () => void; pendingLabel?: string },
+): TemplateResult {
+  const onCancel = host.services.dialogs.requestClose;
+  const buttons = formButtons({ label: "Dry run", pendingLabel, disabled: !isValid(), onCancel });
+  return form(html`${fields} ${buttons}`, () => (isValid() ? openReview() : undefined));
 }
 
 /** Shows a job that the form in `host` has started. A dry run gets buttons to return to the form and to apply it. */
-export function showDryRun(
-  host: Dialog,
-  { id }: Job,
-  submit: (phase: JobPhase) => void,
-  writeOptions?: WriteOptions,
-): void {
+export function showDryRun(host: Dialog, { id }: Job, submit: (phase: JobPhase) => void): void {
   const { dialogs } = host.services;
   const getFollowUps = (job: Job): FollowUp[] => {
     // The report has replaced the form's dialog, so both buttons open that dialog again.
     const back: FollowUp = { label: "Change options…", variant: "quiet", onClick: () => dialogs.open(host) };
     if (!isDryRun(job)) return job.report?.counts["conflict"] ? [{ ...back, label: "Review again…" }] : [];
-    if (writeOptions && needsAclChoice(job)) {
-      const choose = (): void => {
-        writeOptions.review(job);
-        dialogs.open(host);
-      };
-      return [{ label: "Choose ACLs…", variant: "main", onClick: choose }];
-    }
     const apply = (): void => {
       dialogs.open(host);
       submit({ dry_run_id: job.id });
@@ -299,21 +140,15 @@ export function showDryRun(
 /** Returns the label and style of the button that applies a dry run, or null if it is blocked or changes nothing. */
 export function describeApplyButton(job: Job): Omit<FollowUp, "onClick"> | null {
   const counts = job.report?.counts ?? {};
-  const {
-    create: createCount = 0,
-    overwrite: overwriteCount = 0,
-    delete: deleteCount = 0,
-    conflict: conflictCount = 0,
-  } = counts;
-  const isBlocked = job.state !== "done" || conflictCount > 0 || needsAclChoice(job);
-  const isDestructive = overwriteCount + deleteCount > 0;
-  const hasChanges = createCount > 0 || isDestructive;
-  if (isBlocked || !hasChanges) return null;
+  const { create = 0, overwrite = 0, delete: deleteCount = 0 } = counts;
+  const writes = Object.entries({ overwrite, delete: deleteCount, create }).filter(([, count]) => count > 0);
+  if (job.state !== "done" || !writes.length || UNDECIDED_STATUSES.some((status) => counts[status])) return null;
+  const variant = overwrite + deleteCount > 0 ? "danger" : "main";
   if (job.kind === "subtree.move") return { label: isRename(job) ? "Rename" : "Move", variant: "danger" };
-  if (job.kind === "subtree.delete") return { label: `Delete ${pluralize(deleteCount, "znode")}`, variant: "danger" };
-  if (job.kind === "subtree.acl") return { label: `Change ${pluralize(overwriteCount, "ACL")}`, variant: "danger" };
-  if (!isDestructive) return { label: `Create ${pluralize(createCount, "znode")}`, variant: "main" };
-  const deletions = deleteCount > 0 ? `, delete ${formatCount(deleteCount)}` : "";
-  const label = `Create ${formatCount(createCount)}, overwrite ${formatCount(overwriteCount)}${deletions}`;
-  return { label, variant: "danger" };
+  if (job.kind === "subtree.acl") return { label: `Change ${pluralize(overwrite, "ACL")}`, variant };
+  if (isRestore(job)) return { label: `Restore ${pluralize(create + overwrite, "znode")}`, variant };
+  const label = writes
+    .map(([verb, count]) => `${verb} ${writes.length > 1 ? formatCount(count) : pluralize(count, "znode")}`)
+    .join(", ");
+  return { label: label.charAt(0).toUpperCase() + label.slice(1), variant };
 }

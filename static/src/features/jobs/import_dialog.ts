@@ -2,12 +2,12 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { escapeInvisible, renderZnodePath } from "../../format/names";
 import { formatPointInTime } from "../../format/times";
-import { truncateName } from "../../format/truncated_names";
 import { Dialog } from "../../ui/dialog";
 import { note, pathHeading } from "../../ui/form";
 import { fileField } from "../../ui/form_fields";
-import { DestinationField, DryRunForm, WriteOptions } from "./dry_run_form";
+import { DestinationField, renderReviewForm } from "./dry_run_form";
 import { type ExportOrigin, readExportOrigin, suggestDestination } from "./export_file";
+import { ReviewDialog } from "./review_dialog";
 
 /** Imports an export file. It always starts with a dry run. */
 @customElement("zs-import-dialog")
@@ -19,28 +19,10 @@ export class ImportDialog extends Dialog {
   @state() private origin: ExportOrigin | null = null;
 
   private readonly destination: DestinationField;
-  private readonly writeOptions = new WriteOptions(this);
-  private readonly form = new DryRunForm(this, {
-    describe: () => `Import into ${truncateName(this.path)}`,
-    isValid: () => this.file !== null && this.destination.error === "",
-    writeOptions: this.writeOptions,
-    send: (phase) => {
-      const query = { path: this.destination.path, ...this.writeOptions.values, parents: true, ...phase };
-      return this.services.jobs.upload("/api/jobs/import", query, this.file!);
-    },
-  });
 
-  /** `recovery` is an export from before a data loss. Its import keeps the existing znodes by default. */
-  constructor(
-    private readonly path: string,
-    recovery?: File,
-  ) {
+  constructor(private readonly path: string) {
     super();
     this.destination = new DestinationField(this, { initialPath: path, permission: "subtree.import" });
-    if (recovery) {
-      this.writeOptions.set({ existing: "skip" });
-      void this.selectFile(recovery);
-    }
   }
 
   override get isDirty(): boolean {
@@ -51,14 +33,21 @@ export class ImportDialog extends Dialog {
     const destinationField = this.file
       ? this.destination.render({ hint: this.renderOrigin() })
       : note("plain", "Accepts exports from Zooscope, zkui and ZooNavigator.");
-    const fields = html`${pathHeading("Import into", this.path)} ${this.writeOptions.renderAclChoices()}
+    const fields = html`${pathHeading("Import into", this.path)}
       <fieldset class="payload">
         <legend>File</legend>
         ${fileField("Export file to import", this.file, (file) => void this.selectFile(file))}
       </fieldset>
-      ${destinationField} ${this.writeOptions.renderAll()}
-      ${note("plain", "A dry run shows the changes before you apply them.")}`;
-    return this.form.render(fields);
+      ${destinationField}`;
+    return renderReviewForm(this, fields, {
+      isValid: () => this.file !== null && this.destination.error === "",
+      openReview: () => this.openReview(),
+    });
+  }
+
+  private openReview(): void {
+    const parameters = { path: this.destination.path, parents: true };
+    this.services.dialogs.open(new ReviewDialog("import", parameters, { file: this.file, form: this }));
   }
 
   private renderOrigin(): TemplateResult {

@@ -1,17 +1,16 @@
 // The report of a job. Each difference in it says how one znode differs, or what the job does to it.
-import { html, nothing, type TemplateResult } from "lit";
+import { html, nothing, type PropertyValues, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
 import { repeat } from "lit/directives/repeat.js";
 import type { Difference, Job, Report } from "../../api/endpoints";
 import { reportOutcome } from "../../api/outcomes";
 import { escapeInvisible, renderZnodePath } from "../../format/names";
 import { formatCount } from "../../format/numbers";
-import { formatPointInTime } from "../../format/times";
 import { MISSING_VALUE_LABELS } from "../../format/znode_labels";
 import { AppComponent } from "../../ui/app_component";
 import { styles } from "../../ui/styles_directive";
 import { resolveDifferencePath } from "./comparison";
-import { isDryRun, isZipUpload } from "./job_summary";
+import { formatWriteTimes, isDryRun } from "./job_summary";
 import "./value_diff";
 import type { WriteNotice } from "./value_diff";
 import "./job_report.css";
@@ -24,6 +23,32 @@ interface DifferenceRow {
   /** The path relative to the parent row. */
   name: string;
 }
+
+/** In a review, a click selects a row instead of opening it. */
+export interface RowSelection {
+  row: Difference;
+  select(row: Difference): void;
+  /** Renders what precedes a row. A row that only groups others has the status of the first of them. */
+  renderControl(path: string, status: string, isGroup: boolean): unknown;
+}
+
+/** What a row of a review would do. A conflict is only a question there. */
+const REVIEW_STATUSES: Record<string, { sign?: string; label: string; countLabel?: string }> = {
+  conflict: { sign: "≠", label: "differs", countLabel: "different" },
+  "no-acl": { sign: "?", label: "ACL unavailable" },
+  "wider-acl": { sign: "?", label: "wider ACL" },
+  exposed: { sign: "?", label: "private data" },
+  delete: { label: "delete" },
+  overwrite: { label: "overwrite" },
+  different: { label: "keep", countLabel: "to keep" },
+  create: { label: "create" },
+  extra: { label: "stays", countLabel: "extra" },
+  skip: { label: "skip" },
+  "unknown-acl": { label: "ACL unknown", countLabel: "ACL unknown" },
+};
+
+/** A review with fewer rows needs no filters. */
+const MIN_FILTERED_ROWS = 20;
 
 /**
  * The statuses that a difference can have, in display order. `appliedLabel` replaces `label` once the change has been
@@ -110,6 +135,7 @@ export class JobReport extends AppComponent {
   @property({ attribute: false }) job!: Job;
   /** Navigates to a znode of the report. Null if the user has no access to its cluster. */
   @property({ attribute: false }) showZnode: ((path: string) => void) | null = null;
+  @property({ attribute: false }) selection: RowSelection | null = null;
   /** Called with the ID of a finished diff that supersedes this one. */
   @property({ attribute: false }) onRerun: (jobId: string) => void = () => {};
 
@@ -123,16 +149,24 @@ export class JobReport extends AppComponent {
   /** If several reruns of the diff overlap, only the one with this job ID replaces the report. */
   private latestRerunId = "";
 
+  protected override willUpdate(changed: PropertyValues<this>): void {
+    // The next plan of a review may have no rows with that status.
+    if (changed.has("job") && this.selection) this.statusFilter = "";
+  }
+
   protected override render(): TemplateResult | typeof nothing {
     const { report } = this.job;
     if (!report) return nothing;
     // Show the counts in the order in which `DIFFERENCE_STATUSES` defines the statuses.
-    const statuses = Object.keys(DIFFERENCE_STATUSES).filter((status) => report.counts[status] !== undefined);
+    const statuses = Object.keys(DIFFERENCE_STATUSES).filter((status) => report.counts[status]);
+    const listedStatuses = new Set(report.differences.map(({ status }) => status));
+    const hasCounts = !this.selection || (report.differences.length >= MIN_FILTERED_ROWS && listedStatuses.size > 1);
+    const inheritedAcls = this.selection ? [] : report.inherited_acls;
     const listedCount = formatCount(report.differences.length);
     return html`<div class="report">
-      ${report.inherited_acls?.map((sentence) => html`<p class="field-message report-acl">${escapeInvisible(sentence)}</p>`)}
-      <div class="report-counts" role="group" aria-label="Filter by status">
-        ${statuses.map((status) => this.renderCount(report, status))}
+      ${inheritedAcls?.map((sentence) => html`<p class="field-message report-acl">${escapeInvisible(sentence)}</p>`)}
+      <div class="report-counts" role="group" aria-label="Filter by status" ?hidden=${!hasCounts}>
+        ${statuses.filter((status) => !this.selection || listedStatuses.has(status)).map((status) => this.renderCount(report, status))}
       </div>
       ${this.writeNotices.map(renderWriteNotice)} ${this.renderDifferences(report)}
       ${report.truncated ? html`<p class="field-message">Only ${listedCount} differences are listed.</p>` : nothing}
@@ -140,7 +174,8 @@ export class JobReport extends AppComponent {
   }
 
   private renderCount({ counts, differences }: Report, status: string): TemplateResult {
-    const statusLabel = formatDifferenceStatus(status, !isDryRun(this.job));
+    const reviewLabel = this.selection ? REVIEW_STATUSES[status]?.countLabel : undefined;
+    const statusLabel = reviewLabel ?? formatDifferenceStatus(status, !isDryRun(this.job));
     const label = html`<b>${formatCount(counts[status] ?? 0)}</b> ${statusLabel}`;
     if (!differences.some((difference) => difference.status === status)) return html`<span>${label}</span>`;
     const isActive = this.statusFilter === status;
@@ -163,29 +198,42 @@ export class JobReport extends AppComponent {
           repeat(
             buildDifferenceTree(section),
             ({ difference, path }) => `${difference?.status} ${path}`,
-            (row) => this.renderRow(row, section[0]?.source ?? false),
+            (row) => this.renderRow(row, section),
           ),
         )}
       </ul>
       ${matches.length > visible.length ? showAllButton : nothing}`;
   }
 
-  private renderRow(row: DifferenceRow, isSource: boolean): TemplateResult {
+  private renderRow(row: DifferenceRow, section: readonly Difference[]): TemplateResult {
     const { difference, path, depth } = row;
-    const { job } = this;
+    const { job, selection } = this;
     const indent = styles({ "padding-left": `${Math.min(depth, MAX_INDENT_DEPTH) * INDENT_PX}px` });
     // A row without a difference only groups the rows below it under their parent.
     if (!difference) {
-      const label = renderRowLabel(row, resolveDifferencePath(job, { path, status: "", source: isSource }) ?? path);
-      return html`<li style=${indent}><span class="report-sign"></span>${label}</li>`;
+      const { status, source = false } = section.find((each) => isDescendant(each.path, path))!;
+      const fullPath = resolveDifferencePath(job, { path, status: "", source }) ?? path;
+      return html`<li style=${indent}>
+        ${selection?.renderControl(fullPath, status, true)}<span class="report-sign"></span
+        >${renderRowLabel(row, fullPath)}
+      </li>`;
     }
     const { status } = difference;
     const labels = (difference.differs ?? []).map((detail) => DETAIL_LABELS[detail] ?? detail);
-    const [inFile, inCluster] = (difference.mtimes ?? []).map((timeMs) =>
-      timeMs ? formatPointInTime(timeMs, this.view.serverNow) : "at an unknown time",
-    );
-    if (inFile) labels.push(`written ${inFile} in the file and ${inCluster} in the cluster`);
+    if (difference.mtimes && !selection) labels.push(`written ${formatWriteTimes(difference.mtimes)}`);
     const details = labels.join(", ");
+    if (selection) {
+      const fullPath = resolveDifferencePath(job, difference)!;
+      const { sign = DIFFERENCE_STATUSES[status]?.sign, label = status } = REVIEW_STATUSES[status] ?? {};
+      const select = () => selection.select(difference);
+      return html`<li data-status=${status} style=${indent}>
+        ${selection.renderControl(fullPath, status, false)}<span class="report-sign" aria-hidden="true">${sign}</span>
+        <button type="button" class="link" aria-current=${selection.row === difference} @click=${select}>
+          ${renderRowLabel(row, fullPath)}
+        </button>
+        <small>${label}${details && `: ${details}`}</small>
+      </li>`;
+    }
     return html`<li data-status=${status} style=${indent}>
         <span class="report-sign" aria-hidden="true">${DIFFERENCE_STATUSES[status]?.sign ?? "?"}</span
         ><span class="visually-hidden">${formatDifferenceStatus(status, !isDryRun(job))}:</span>
@@ -228,9 +276,7 @@ export class JobReport extends AppComponent {
   /** Whether the page can load both sides of a difference. */
   private get canCompareValues(): boolean {
     const { id, kind, parameters } = this.job;
-    const isDiff = kind === "subtree.diff";
-    const isZipImportPreview = isZipUpload(this.job) && isDryRun(this.job);
-    if ((!isDiff && !isZipImportPreview) || "cluster" in parameters) return false;
+    if (kind !== "subtree.diff" || "cluster" in parameters) return false;
 
     const comparesTwoSubtrees = typeof parameters["right"] === "string";
     const comparesTwoTimes = typeof parameters["from"] === "number";
@@ -248,7 +294,7 @@ export class JobReport extends AppComponent {
    * Runs the whole diff again, because resolving one difference may have resolved those of its descendants.
    *
    * Only a diff of two subtrees, or of a subtree and an export file, gets here. A write cannot resolve a difference
-   * between two past times, and the preview of a zip import offers no writes.
+   * between two past times.
    */
   private async rerunDiff(resolvedPath: string): Promise<void> {
     const { toasts, jobs } = this.services;

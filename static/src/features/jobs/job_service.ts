@@ -1,12 +1,12 @@
 import type { ApiClient, ApiPath, Outcome, RequestOf } from "../../api/client";
-import type { Job, JobResponse, Plan } from "../../api/endpoints";
+import type { Job, JobResponse } from "../../api/endpoints";
 import type { ErrorInfo } from "../../live/protocol";
 import type { DialogManager } from "../../ui/dialog_manager";
 import { askToListAll, MANY_CHILDREN } from "../../ui/list_all_dialog";
 import { Observable } from "../../ui/observable";
 import type { PermissionStore } from "../../ui/permission_store";
 import type { ToastQueue } from "../../ui/toasts";
-import { getJobError, jobTitle } from "./job_summary";
+import { getJobError, jobTitle, localizeTimes } from "./job_summary";
 
 declare module "../../ui/services" {
   interface Services {
@@ -95,11 +95,10 @@ export class JobService extends Observable {
     return outcome;
   }
 
-  /** Applies a dry run. `input` has the parameters that the plan leaves empty. */
-  apply(plan: Plan, input: Record<string, unknown>, file: File | null): Promise<Outcome<JobResponse>> {
-    const parameters = { ...plan.parameters, ...input };
-    if (file) return this.upload(plan.endpoint as UploadPath, parameters, file);
-    return this.start(plan.endpoint as JobPath, { body: parameters } as RequestOf<"POST", JobPath>);
+  /** Starts a job at an endpoint that is known only at run time. With a `file`, the parameters are the query. */
+  send(endpoint: string, parameters: Record<string, unknown>, file: File | null = null): Promise<Outcome<JobResponse>> {
+    if (file) return this.upload(endpoint as UploadPath, parameters, file);
+    return this.start(endpoint as JobPath, { body: parameters } as RequestOf<"POST", JobPath>);
   }
 
   /** Starts a job and waits for it to end. Returns the job if it succeeded, and otherwise the error. */
@@ -195,7 +194,7 @@ export class JobService extends Observable {
       return void this.offerRestart(job, job.problem, restart, listener);
     if (listener) return listener(job);
     const tone = job.state === "done" || job.state === "unknown" ? job.state : "problem";
-    this.toasts.add(tone, `${jobTitle(job)}: ${job.state}.`, job.message);
+    this.toasts.add(tone, `${jobTitle(job)}: ${job.state}.`, localizeTimes(job.message));
   }
 
   /** Asks for the consent that a job lacked. With it, a new job takes the place of the refused one. */

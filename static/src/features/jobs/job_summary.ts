@@ -4,6 +4,7 @@ import type { CounterReset, Job, Report } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
 import { formatCount } from "../../format/numbers";
 import { parentOf } from "../../format/paths";
+import { formatTimestamp } from "../../format/times";
 import { truncateName } from "../../format/truncated_names";
 import type { ErrorInfo } from "../../live/protocol";
 import { note } from "../../ui/form";
@@ -48,7 +49,7 @@ export function isRename({ kind, path, parameters: { to } }: Job): boolean {
 }
 
 /** A restore is an import from the history. Its `before` parameter identifies the first change that it undoes. */
-function isRestore(job: Job): boolean {
+export function isRestore(job: Job): boolean {
   return "before" in job.parameters;
 }
 
@@ -57,7 +58,7 @@ function isFilteredDelete(job: Job): boolean {
 }
 
 /** Whether the job imports a zip, as opposed to an export file. */
-export function isZipUpload(job: Job): boolean {
+function isZipUpload(job: Job): boolean {
   return job.parameters["format"] === "zip";
 }
 
@@ -116,11 +117,24 @@ export function renderJobProgress(job: Job): TemplateResult | typeof nothing {
   </div>`;
 }
 
+/** Converts the times in a job's message, which are in UTC, because the backend does not know the user's zone. */
+export function localizeTimes(message: string): string {
+  return message.replaceAll(/(?<= )\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ/g, (text) =>
+    Number.isNaN(Date.parse(text)) ? text : formatTimestamp(Date.parse(text)),
+  );
+}
+
+/** Formats `Difference.mtimes`, which tell whether an application has written a znode since a data loss. */
+export function formatWriteTimes(mtimes: readonly number[]): string {
+  const [inFile, inCluster] = mtimes.map((timeMs) => (timeMs ? formatTimestamp(timeMs) : "at an unknown time"));
+  return `${inFile} in the file and ${inCluster} in the cluster`;
+}
+
 /** Renders the job's state and message. With `announce`, screen readers read out each change. */
 export function renderJobStatus(job: Job, { announce = false } = {}): TemplateResult {
   const label = job.state === "running" && job.canceling ? "Stopping…" : STATE_LABELS[job.state];
   return html`<p class="job-status" aria-live=${announce ? "polite" : nothing} data-state=${job.state}>
-    <b>${label}</b> ${job.message}
+    <b>${label}</b> ${localizeTimes(job.message)}
   </p>`;
 }
 

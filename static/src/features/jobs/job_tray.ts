@@ -10,7 +10,8 @@ import { icon } from "../../ui/icons";
 import { ApplyDialog } from "./apply_dialog";
 import { describeApplyButton } from "./dry_run_form";
 import { type FollowUp, JobDialog } from "./job_dialog";
-import { jobTitle, renderJobProgress, renderJobStatus } from "./job_summary";
+import { isDryRun, jobTitle, renderJobProgress, renderJobStatus } from "./job_summary";
+import { ReviewDialog } from "./review_dialog";
 import "./job_tray.css";
 
 /** How often a list of recent jobs drops those that have become too old. */
@@ -52,8 +53,7 @@ export class JobTray extends AppComponent {
   }
 
   private renderJob(job: Job): TemplateResult {
-    const openDialog = () =>
-      this.services.dialogs.open(new JobDialog(job.id, { isNew: false, getFollowUps: this.getFollowUps }));
+    const openDialog = () => void this.open(job);
     return html`<li data-state=${job.state}>
       <button class="tray-title" @click=${openDialog}>${jobTitle(job)}</button>
       ${job.state === "running" ? [this.renderStopButton(job), renderJobProgress(job)] : this.renderEndTime(job)}
@@ -61,8 +61,22 @@ export class JobTray extends AppComponent {
     </li>`;
   }
 
+  private async open(job: Job): Promise<void> {
+    const { dialogs, jobs } = this.services;
+    if (isDryRun(job) && job.state === "done" && !job.report) await jobs.loadReport(job.id);
+    const review = this.resumeReview(jobs.find(job.id) ?? job);
+    dialogs.open(review ?? new JobDialog(job.id, { isNew: false, getFollowUps: this.getFollowUps }));
+  }
+
+  private resumeReview(job: Job): ReviewDialog | null {
+    if (!job.plan || job.plan.expires_at < this.view.serverNow) return null;
+    return ReviewDialog.resume(job, this.services.jobs.uploads.get(job.id));
+  }
+
   private readonly getFollowUps = (job: Job): FollowUp[] => {
     const { plan } = job;
+    if (plan && job.report?.summary && plan.expires_at >= this.view.serverNow)
+      return [{ label: "Review…", variant: "main", onClick: () => void this.open(job) }];
     const button = describeApplyButton(job);
     if (!plan || !button || plan.expires_at < this.view.serverNow) return [];
     const onClick = () => this.services.dialogs.open(new ApplyDialog(job, plan));

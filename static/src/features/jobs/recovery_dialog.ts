@@ -9,7 +9,7 @@ import { Dialog } from "../../ui/dialog";
 import { FormController, note } from "../../ui/form";
 import { checkbox, textField } from "../../ui/form_fields";
 import { BackupController } from "./backup_controller";
-import { ImportDialog } from "./import_dialog";
+import { ReviewDialog } from "./review_dialog";
 
 /** After a data loss, exports the last known state, accepts the current one, and continues with the export's import. */
 @customElement("zs-recovery-dialog")
@@ -84,7 +84,9 @@ export class RecoveryDialog extends Dialog {
 
   private continueWithImport(): void {
     const { files: [file] = [] } = this.backup.result ?? {};
-    if (file && this.canImport) return this.services.dialogs.open(new ImportDialog(this.path, file));
+    // A restarted application may have written the existing znodes, so they are kept by default.
+    const parameters = { path: this.path, parents: true, existing: "skip" } as const;
+    if (file && this.canImport) return this.services.dialogs.open(new ReviewDialog("import", parameters, { file }));
     this.close();
     this.services.toasts.add("done", "Accepted the current state.", file ? `To restore, import ${file.name}.` : "");
   }

@@ -4,12 +4,12 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { escapeInvisible } from "../../format/names";
 import { formatBytes, formatCount, pluralize } from "../../format/numbers";
-import { truncateName } from "../../format/truncated_names";
 import { Dialog } from "../../ui/dialog";
 import { note, pathHeading } from "../../ui/form";
-import { checkbox, type Choice, fileField, radioGroup, textField } from "../../ui/form_fields";
-import { DestinationField, DryRunForm } from "./dry_run_form";
+import { type Choice, fileField, radioGroup, textField } from "../../ui/form_fields";
+import { DestinationField, renderReviewForm } from "./dry_run_form";
 import { MAX_ZIP_EXPANDED_BYTES, MAX_ZIP_ZNODES, OMITTED_FILE } from "./export_file";
+import { ReviewDialog } from "./review_dialog";
 
 type UploadSource = "directory" | "zip";
 
@@ -28,8 +28,6 @@ export class UploadDialog extends Dialog {
   @state() private files: readonly File[] = [];
   /** The directory within the zip whose contents are uploaded, or "" for the whole zip. */
   @state() private zipDirectory = "";
-  @state() private inheritsAcls = true;
-  @state() private deletesExtra = false;
 
   private readonly destination: DestinationField;
   /** The zip to upload. A directory is zipped in the browser. */
@@ -37,20 +35,6 @@ export class UploadDialog extends Dialog {
     args: () => [this.source, this.files] as const,
     task: ([source, files]) =>
       source === "directory" && files.length ? createDirectoryZip(files) : (files[0] ?? null),
-  });
-  private readonly form = new DryRunForm(this, {
-    describe: () => `Upload to ${truncateName(this.destination.path)}`,
-    isValid: () => this.zip.status === TaskStatus.COMPLETE && Boolean(this.zip.value) && this.destination.error === "",
-    send: (phase) => {
-      const query = {
-        path: this.destination.path,
-        directory: this.source === "zip" ? this.zipDirectory : "",
-        fallback_acl: this.inheritsAcls ? ("inherit" as const) : ("open" as const),
-        delete_extra: this.deletesExtra && this.canDelete,
-        ...phase,
-      };
-      return this.services.jobs.upload("/api/jobs/upload", query, this.zip.value!);
-    },
   });
 
   constructor(private readonly path: string) {
@@ -62,37 +46,27 @@ export class UploadDialog extends Dialog {
     return this.files.length > 0;
   }
 
-  private get canDelete(): boolean {
-    return this.services.permissions.paths.allowsInSubtree("subtree.delete", this.destination.path);
-  }
-
   protected override render(): TemplateResult {
     const selectSource = (source: UploadSource): void => {
       this.source = source;
       this.files = [];
     };
-    const deleteField = checkbox(
-      "Delete extra",
-      "Delete the znodes that are not in the upload.",
-      this.deletesExtra,
-      (isChecked) => (this.deletesExtra = isChecked),
-    );
-    const aclField = checkbox(
-      "Inherit ACLs",
-      "New znodes get their parent’s ACL. Otherwise, any client can read and modify them.",
-      this.inheritsAcls,
-      (isChecked) => (this.inheritsAcls = isChecked),
-    );
     const fields = html`${pathHeading("Upload to", this.path)}
-      ${radioGroup("source", "Source", this.source, SOURCES, selectSource)}
-      ${this.source === "zip" ? this.renderZipFields() : this.renderDirectoryField()}
-      ${this.destination.render({ hint: "Each file becomes a znode under this path. Dot files are ignored." })}
-      <fieldset class="choices">
-        <legend>Options</legend>
-        ${aclField} ${this.canDelete ? deleteField : nothing}
-      </fieldset>`;
+    ${radioGroup("source", "Source", this.source, SOURCES, selectSource)}
+    ${this.source === "zip" ? this.renderZipFields() : this.renderDirectoryField()}
+    ${this.destination.render({ hint: "Each file becomes a znode under this path. Dot files are ignored." })}`;
     const isReading = this.zip.status === TaskStatus.PENDING && this.files.length > 0;
-    return this.form.render(fields, isReading ? "Reading…" : "");
+    return renderReviewForm(this, fields, {
+      isValid: () =>
+        this.zip.status === TaskStatus.COMPLETE && Boolean(this.zip.value) && this.destination.error === "",
+      openReview: () => this.openReview(),
+      pendingLabel: isReading ? "Reading…" : "",
+    });
+  }
+
+  private openReview(): void {
+    const parameters = { path: this.destination.path, directory: this.source === "zip" ? this.zipDirectory : "" };
+    this.services.dialogs.open(new ReviewDialog("upload", parameters, { file: this.zip.value!, form: this }));
   }
 
   private renderZipFields(): TemplateResult {

@@ -15,8 +15,8 @@ import { errorNote } from "../../ui/form";
 import type { Services } from "../../ui/services";
 import { renderWriteWarning } from "../../ui/write_warning";
 import { type Comparison, type DiffSide, haveSameAcl, loadComparison } from "./comparison";
-import { isZipUpload, renderWriteWarnings } from "./job_summary";
-import "./value_diff.css";
+import { renderWriteWarnings } from "./job_summary";
+import { SIDE_CLASSES, ValueView } from "./value_view";
 
 /** Tells the user that a write has succeeded. */
 export interface WriteNotice {
@@ -49,10 +49,6 @@ const PRIVATE_DATA_PROBLEM: ErrorInfo = {
 
 type OptionalButton = TemplateResult | typeof nothing;
 
-// These classes give a caption the color of its side. They are shared with the diff in the znode editor.
-const LEFT_CLASS = "is-theirs";
-const RIGHT_CLASS = "is-mine";
-
 /** Shows both values of a difference side by side, and lets the user replace one with the other. */
 @customElement("zs-value-diff")
 export class ValueDiff extends AppComponent {
@@ -72,51 +68,38 @@ export class ValueDiff extends AppComponent {
   private readonly comparison = new Task(this, {
     args: () => [this.difference.path],
     task: () => loadComparison(this.services, this.job, this.difference),
-    onComplete: (comparison) => void this.mountMergeView(comparison),
+    onComplete: ({ left, right }) => void this.values.show(left, right).then(() => this.values.scrollIntoView()),
   });
-  /** Holds the merge view, which is CodeMirror's side-by-side diff. Lit does not render this element's content. */
-  private readonly mergeContainer = Object.assign(document.createElement("div"), { className: "value-diff-data" });
-  @state() private mergeView: { destroy(): void; note: string } | undefined;
-
-  override disconnectedCallback(): void {
-    super.disconnectedCallback();
-    this.mergeView?.destroy();
-  }
+  private readonly values = new ValueView(this);
 
   protected override render(): TemplateResult {
     if (!this.comparison.value) return html`<p class="field-message">Loading…</p>`;
     const { left, right } = this.comparison.value;
-    const error = left.error || right.error;
-    const message = error || (bytesEqual(left.data, right.data) ? "The data is identical." : "");
     const aclsDiffer = left.exists && right.exists && !haveSameAcl(left, right, this.difference);
     // A stale side is only the last known state during an outage, so it must not be used for a write.
-    const isReadOnly = Boolean(error) || left.isStale || right.isStale;
+    const isReadOnly = Boolean(left.error || right.error) || left.isStale || right.isStale;
     const [leftButton, rightButton] = isReadOnly ? [nothing, nothing] : this.renderButtons(this.comparison.value);
     // Each side's button writes to the other side.
     const targets = [...(leftButton === nothing ? [] : [right.path]), ...(rightButton === nothing ? [] : [left.path])];
-    return html`<div class="value-diff" aria-busy=${this.isWriting}>
-      <div class="value-diff-sides">
-        <div>${this.renderCaption(left, LEFT_CLASS)} ${leftButton}</div>
-        <div>${this.renderCaption(right, RIGHT_CLASS)} ${rightButton}</div>
-      </div>
-      ${this.mergeView?.note ? html`<p class="field-message">${this.mergeView.note}</p>` : nothing}
-      ${message ? html`<p class="field-message">${message}</p>` : this.mergeContainer}
-      ${aclsDiffer ? html`<div class="value-diff-acls">${aclList(left.acl)}${aclList(right.acl)}</div>` : nothing}
-      ${
-        this.dryRun
-          ? html`<p role="status">${this.dryRun.message}</p>
-              ${renderWriteWarnings([this.dryRun])}`
-          : renderWriteWarning(this.view, ...targets)
-      }
-      ${errorNote(this.error)}
-    </div>`;
+    const headers = [
+      html`${this.renderCaption(left, SIDE_CLASSES.left)} ${leftButton}`,
+      html`${this.renderCaption(right, SIDE_CLASSES.right)} ${rightButton}`,
+    ] as const;
+    const footer = html`${aclsDiffer ? html`<div class="value-diff-acls">${aclList(left.acl)}${aclList(right.acl)}</div>` : nothing}
+    ${
+      this.dryRun
+        ? html`<p role="status">${this.dryRun.message}</p>
+            ${renderWriteWarnings([this.dryRun])}`
+        : renderWriteWarning(this.view, ...targets)
+    }
+    ${errorNote(this.error)}`;
+    return this.values.render(left, right, { headers, footer, isBusy: this.isWriting });
   }
 
   private renderCaption({ source, path, caption }: DiffSide, className: string): TemplateResult {
     const show = () => this.showZnode?.(path);
     const link = html`<button type="button" class="link" @click=${show}>${renderZnodePath(path)}</button>`;
-    const fileLabel = isZipUpload(this.job) ? "Uploaded file" : "Export file";
-    return html`<p class=${className}>${source === "file" ? fileLabel : link} ${caption}</p>`;
+    return html`<p class=${className}>${source === "file" ? "Export file" : link} ${caption}</p>`;
   }
 
   /** Renders the button of each side, which writes that side's value to the live tree. */
@@ -135,9 +118,6 @@ export class ValueDiff extends AppComponent {
         // Both sides are from the znode's history. The live znode can be set back to the earlier one, on the left.
         if (!left.exists) return [nothing, nothing];
         return [comparison.isDeletedNow ? this.renderRestoreButton(left) : this.renderRevertButton(left), nothing];
-      case "zip-upload":
-        // This is only a preview. The upload itself writes the values.
-        return [nothing, nothing];
     }
   }
 
@@ -166,17 +146,6 @@ export class ValueDiff extends AppComponent {
     return html`<button type="button" class="btn-quiet" ?disabled=${this.isWriting} @click=${onClick}>
       ${label}
     </button>`;
-  }
-
-  private async mountMergeView({ left, right }: Comparison): Promise<void> {
-    const { api, editor } = this.services;
-    this.mergeView?.destroy();
-    this.mergeView = bytesEqual(left.data, right.data)
-      ? undefined
-      : await editor.renderSideBySideDiff?.(this.mergeContainer, api, left.path, left.data, right.data);
-    // The user may have collapsed the comparison while the merge view was loading.
-    if (this.isConnected) this.mergeContainer.scrollIntoView({ block: "nearest" });
-    else this.mergeView?.destroy();
   }
 
   /** Makes `to` match `from`, and then reloads both sides. */

@@ -7,7 +7,7 @@ import { copyToClipboard } from "../../ui/clipboard";
 import type { Dialog } from "../../ui/dialog";
 import { Observable } from "../../ui/observable";
 import type { Services } from "../../ui/services";
-import { DiffDialog, ExportDialog, ImportDialog, loadUploadDialog, RestoreDialog, TransferDialog } from "../jobs";
+import { DiffDialog, ExportDialog, ImportDialog, loadUploadDialog, ReviewDialog, TransferDialog } from "../jobs";
 import { InspectedAcl } from "./acl";
 import { AclDialog, BulkAclDialog } from "./acl_dialog";
 import { type ActionTarget, getZnodeAction, permittedActions, type ZnodeAction } from "./actions";
@@ -148,7 +148,7 @@ export class ZnodeActions extends Observable {
     const { permissions, dialogs, store } = this.services;
     if (store.latest("status")?.on_demand) return undefined;
     if (!getZnodeAction("restore").isPermitted(permissions.paths, path)) return undefined;
-    return () => dialogs.open(new RestoreDialog(path, { before: changeId }));
+    return () => dialogs.open(new ReviewDialog("restore", { path, before: changeId }));
   }
 
   /** Opens the action menu. Returns false if no action is available. */
@@ -230,7 +230,7 @@ export class ZnodeActions extends Observable {
       case "import":
         return new ImportDialog(path);
       case "restore":
-        return new RestoreDialog(path);
+        return new ReviewDialog("restore", { path });
       case "compare":
         return new DiffDialog(path);
       case "copy":

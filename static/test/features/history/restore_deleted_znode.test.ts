@@ -23,7 +23,9 @@ async function openRestoreDialog(deletion = change(1, { kind: "deleted" })) {
     if (pathname !== "/api/jobs/restore") return undefined;
     const request = body as RestoreRequest;
     requests.push(request);
-    return { job: createJob({ id: `job-${requests.length}`, report: buildReport(request) }) };
+    return {
+      job: createJob({ id: `job-${requests.length}`, parameters: { before: "" }, report: buildReport(request) }),
+    };
   });
   await page.click("Restore to before this…");
   return { page, requests };
@@ -31,7 +33,7 @@ async function openRestoreDialog(deletion = change(1, { kind: "deleted" })) {
 
 async function chooseInherit(page: Awaited<ReturnType<typeof mountHistory>>): Promise<void> {
   await waitFor(() => expect(page.text(".dialog")).toContain("read and modify"));
-  expect(document.querySelector('[name="fallback-acl"]:checked')).toBeNull();
+  expect(document.querySelector('[name="fallback_acl"]:checked')).toBeNull();
   expect(page.find<HTMLButtonElement>('[type="submit"]').disabled).toBe(true);
   page.find<HTMLInputElement>('[value="inherit"]').click();
 }
@@ -44,24 +46,15 @@ it("does not restore a deleted znode while its parent is missing", async () => {
 });
 
 it("restores a deleted znode once its parent exists, and the user has chosen what replaces unknown ACLs", async () => {
-  const deletion = change(9, { kind: "deleted" });
-  const { page, requests } = await openRestoreDialog(deletion);
+  const { page, requests } = await openRestoreDialog();
   page.fakeTree.create("/app");
   await chooseInherit(page);
   await waitFor(() => expect(page.text(".dialog")).toContain("Restore 3 znodes"));
   // The dialog previews the result with dry runs, but must not expose that to the user.
   expect(page.text(".dialog")).not.toMatch(/import|dry run/i);
   await page.click("Restore 3 znodes");
-  expect(requests.pop()).toEqual({
-    path: PATH,
-    before: deletion.id, // Restore the state just before the deletion.
-    // By default, existing znodes are not overwritten and ephemeral znodes are not restored.
-    existing: "fail",
-    ephemerals: "skip",
-    acl: true,
-    fallback_acl: "inherit",
-    dry_run_id: "job-2",
-  });
+  // The latest deletion names no change, so that the backend checks whether more was deleted before it.
+  expect(requests.pop()).toEqual({ path: PATH, before: "", fallback_acl: "inherit", dry_run_id: "job-2" });
   // All earlier requests were previews.
   expect(requests.every((request) => request.dry_run)).toBe(true);
 });
@@ -72,7 +65,12 @@ it("previews the same deletion again after a conflict", async () => {
   page.fakeTree.create("/app");
   await chooseInherit(page);
   await waitFor(() => expect(page.text(".dialog")).toContain("Restore 3 znodes"));
-  const report = { counts: { conflict: 1 }, differences: [], truncated: false };
+  const report = {
+    counts: { conflict: 1 },
+    differences: [],
+    truncated: false,
+    restore_point: { before: deletion.id, at: 0 },
+  };
   page.server.handlers.unshift(({ pathname, body }) =>
     pathname === "/api/jobs/restore" && !(body as RestoreRequest).dry_run
       ? { job: createJob({ id: "applied", state: "failed", report }) }
@@ -92,14 +90,30 @@ it("asks separately before it widens an ACL and before it exposes data", async (
     const statusIfKept = request.expose_data ? "overwrite" : "exposed";
     const status = request.existing_acls === "keep" ? statusIfKept : "wider-acl";
     const report = { counts: { create: 1, [status]: 1 }, differences: [], truncated: false };
-    return { job: createJob({ id: status, report }) };
+    return { job: createJob({ id: status, parameters: { before: "" }, report }) };
   });
   page.fakeTree.create("/app");
-  await waitFor(() => expect(page.text(".dialog")).toContain("ACLs of existing znodes"));
+  await waitFor(() => expect(page.text(".dialog")).toContain("may grant more"));
   expect(page.find<HTMLButtonElement>('[type="submit"]').disabled).toBe(true);
   page.find<HTMLInputElement>('[value="keep"]').click();
-  await waitFor(() => expect(page.text(".dialog")).toContain("Expose data"));
+  await waitFor(() => expect(page.text(".dialog")).toContain("Expose it"));
   expect(page.find<HTMLButtonElement>('[type="submit"]').disabled).toBe(true);
-  page.find<HTMLInputElement>('.dialog [type="checkbox"]').click();
+  page.find<HTMLInputElement>('[name="expose_data"]').click();
   await waitFor(() => expect(page.text(".dialog")).toContain("Restore 2 znodes"));
+});
+
+it("names the change of every other row, and offers nothing where the znode was absent before", async () => {
+  const changes = [
+    change(1),
+    change(2, { kind: "gap", path: PATH, from: 0 }),
+    change(3, { kind: "deleted" }),
+    change(4, { kind: "created" }),
+    change(5, { kind: "deleted" }),
+  ];
+  const page = await mountHistory(changes);
+  const opened: (string | undefined)[] = [];
+  page.services.znodeActions.getRestoreAction = (_, changeId) => () => opened.push(changeId);
+  await page.click("Include descendants");
+  for (const button of document.querySelectorAll<HTMLElement>(".history-actions button")) button.click();
+  expect(opened).toEqual(["", "3-0"]);
 });

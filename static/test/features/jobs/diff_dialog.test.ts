@@ -17,6 +17,7 @@ function stubCopyJobs(page: OperatorPage, counts: { create: number; overwrite: n
       job: {
         id: `copy${requests.length}`,
         kind: "subtree.copy",
+        message: "",
         path,
         state: "done",
         parameters: { to, dry_run },
@@ -54,21 +55,11 @@ it("copies all differences after a dry run", async () => {
   expect(page.text(".button-row")).toContain("Copy all to the left…");
 
   await page.click("Copy all to the right…");
-  // "Copy all" overwrites the data and ACLs of the right side. An empty `cluster` means the current one.
-  const body = {
-    path: "/a",
-    to: "/b",
-    cluster: "",
-    existing: "overwrite",
-    ephemerals: "skip",
-    acl: true,
-    parents: true,
-    delete_extra: false,
-    include_changes: false,
-  };
+  // "Copy all" overwrites the data and ACLs of the right side.
+  const body = { path: "/a", to: "/b", existing: "overwrite" };
   expect(copyRequests).toEqual([{ ...body, dry_run: true }]);
 
   // The button that confirms the copy is labeled with the counts from the dry run.
-  await page.click("Create 1, overwrite 1");
+  await page.click("Overwrite 1, create 1");
   expect(copyRequests.slice(1)).toEqual([{ ...body, dry_run_id: expect.stringMatching(/./) }]);
 });

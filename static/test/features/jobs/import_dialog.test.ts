@@ -5,13 +5,11 @@ import { createJob, OperatorPage, respond } from "./support";
 import { waitFor } from "../../support/clock";
 
 /**
- * Opens the dialog for an import under /app. Every request for an import returns a finished dry run with `report` and
- * the status `message`.
+ * Opens the dialog for an import under /app. Every request for an import returns a finished dry run with `report`.
  */
-async function openImport(report: Partial<Report> = {}, message = ""): Promise<OperatorPage> {
+async function openImport(report: Partial<Report> = {}): Promise<OperatorPage> {
   const job = createJob({
     kind: "subtree.import",
-    message,
     parameters: { dry_run: true },
     report: { counts: {}, differences: [], truncated: false, ...report },
   });
@@ -28,23 +26,16 @@ async function selectFile(page: OperatorPage, text = "{}\n"): Promise<void> {
   await page.settle();
 }
 
-it("starts with a dry run and keeps the options until they are applied", async () => {
-  const page = await openImport({
-    counts: { create: 3, overwrite: 1 },
-    differences: [{ path: "x", status: "create" }],
-  });
+it("starts with a dry run, and keeps the file after going back", async () => {
+  const page = await openImport({ counts: { create: 3, overwrite: 1 } });
   expect(page.button("Dry run").disabled).toBe(true);
   await selectFile(page);
-  await page.choose("overwrite");
   await page.click("Dry run");
-  const defaultOptions = "ephemerals=skip&acl=true&parents=true";
-  expect(page.lastWrite?.query.toString()).toBe(`path=%2Fapp&existing=overwrite&${defaultOptions}&dry_run=true`);
-  expect(page.text(".report")).toContain("3 to create");
-  await page.click("Change options");
-  expect(page.radio("overwrite").checked).toBe(true);
+  expect(page.lastWrite?.query.toString()).toBe("path=%2Fapp&parents=true&dry_run=true");
+  await page.click("Back");
   expect(page.text()).toContain("export.ndjson");
   await page.click("Dry run");
-  await page.click("Create 3, overwrite 1");
+  await page.click("Overwrite 1, create 3");
   expect(page.lastWrite?.query.get("dry_run_id")).toBe("job-1");
 });
 
@@ -55,15 +46,11 @@ it("lists the parents whose sequence counter is reset", async () => {
     counter_resets: [{ path: "/app/q", next: 3, highest: 49, breaks_order: true }],
     counter_reset_count: 3,
   };
-  const statusMessage = "Warning: the sequence counter is not preserved.";
-  const page = await openImport(report, statusMessage);
+  const page = await openImport(report);
   await selectFile(page);
   await page.click("Dry run");
   expect(page.text()).toContain("/app/q: continues at 3 instead of 50, which breaks ordering.");
   expect(page.text()).toContain("And 2 more.");
-  // The status message introduces the list, so the headline that the restore dialog puts above it is omitted.
-  expect(page.text(".job-status")).toContain(statusMessage);
-  expect(page.text()).not.toContain("Sequence counters are reset.");
 });
 
 it("suggests a destination from the file and offers the original path", async () => {
@@ -78,12 +65,4 @@ it("suggests a destination from the file and offers the original path", async ()
   await page.click("Use the original path");
   expect(destination()).toBe("/other/jobs");
   await waitFor(() => expect(page.text()).toContain("/other does not exist"));
-});
-
-it("cannot be applied if the dry run found a conflict", async () => {
-  const page = await openImport({ counts: { create: 3, conflict: 1 } });
-  await selectFile(page);
-  await page.click("Dry run");
-  // There is no button to apply the import. "Esc" is the Close button's key hint.
-  expect(page.texts(".button-row button")).toEqual(["Close Esc", "Change options…"]);
 });

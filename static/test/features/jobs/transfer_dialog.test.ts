@@ -37,25 +37,20 @@ it("describes the destination, and requires confirmation for a move", async () =
   const page = await openTransfer("move");
   await page.fill("To", "/none/x");
   await waitFor(() => expect(page.text()).toContain("/none does not exist"));
-  // The "Existing znodes" option appears only if the destination may exist.
-  await page.fill("To", "/there");
-  await waitFor(() => expect(page.text()).toContain("Existing znodes"));
   await page.fill("To", "/new");
-  expect(page.text()).not.toContain("Existing znodes");
-  expect(page.button("Dry run").disabled).toBe(true);
-  await page.fill(CONFIRM_LABEL, "/app");
   page.server.handlers.push((request) =>
     request.method === "POST" ? finishedJob(request, { delete: 1, create: 1 }) : undefined,
   );
   await page.click("Dry run");
+  expect(page.button("Rename").disabled).toBe(true);
+  await page.fill(CONFIRM_LABEL, "/app");
   await page.click("Rename");
-  const defaultOptions = { existing: "fail", ephemerals: "skip", acl: true, parents: true };
   expect(page.lastWrite?.body).toEqual({
     path: "/app",
     to: "/new",
     confirm: "/app",
     dry_run_id: "dry-run:/app",
-    ...defaultOptions,
+    parents: true,
   });
 });
 
@@ -79,8 +74,6 @@ it("offers only permitted clusters as targets, and allows a copy to the same pat
   select.value = "test";
   select.dispatchEvent(new Event("change"));
   await page.settle();
-  // The page cannot check a path on another cluster, so it assumes that the destination may exist.
-  expect(page.text()).toContain("Existing znodes");
   await page.click("Dry run");
   expect(page.lastWrite?.body).toMatchObject({ path: "/app", to: "/app", cluster: "test", dry_run: true });
 });
@@ -90,35 +83,6 @@ it("renames within the parent", async () => {
   await page.fill("New name", "a/b");
   expect(page.texts(FIELD_ERROR)).toEqual(["A name cannot contain '/'."]);
   await page.fill("New name", "new");
-  await page.fill(CONFIRM_LABEL, "/app/old");
   await page.click("Dry run");
   expect(page.lastWrite).toMatchObject({ pathname: "/api/jobs/move", body: { path: "/app/old", to: "/app/new" } });
-});
-
-it.each(["move", "rename"] as const)("warns that a %s leaves skipped ephemeral znodes behind", async (operation) => {
-  const page = await openTransfer(operation);
-  const warning = "The 3 ephemeral znodes are not moved. Their ancestors, up to /app";
-  expect(page.text('[data-tone="unknown"]')).toContain(warning);
-  // This option transfers the ephemeral znodes as persistent ones instead of skipping them.
-  await page.choose("persistent");
-  expect(page.text()).not.toContain(warning);
-});
-
-it("does not warn about ephemeral znodes for a copy", async () => {
-  expect((await openTransfer("copy")).text()).not.toContain("are not moved");
-});
-
-it.each([
-  ["no-acl", "inherit"],
-  ["wider-acl", "keep"],
-  ["exposed", "Expose data"],
-])("focuses the choice that a dry run with the status %s needs", async (status, label) => {
-  const page = await openTransfer("copy");
-  await page.fill("To", "/there");
-  page.server.handlers.push((request) =>
-    request.method === "POST" ? finishedJob(request, { [status]: 1 }) : undefined,
-  );
-  await page.click("Dry run");
-  await page.click("Choose ACLs…");
-  expect(document.activeElement?.closest("label")?.textContent).toContain(label);
 });

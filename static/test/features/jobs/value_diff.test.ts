@@ -13,7 +13,7 @@ it("names both sides and counts the differences", async () => {
     "/a/new": { data: "", version: 0 },
   });
   expect(page.text(".dialog")).toMatch(/^Diff Left: \/a Right: \/b/);
-  expect(page.texts(".report-counts > *")).toEqual(["1 differ", "1 only on the left", "0 identical"]);
+  expect(page.texts(".report-counts > *")).toEqual(["1 differ", "1 only on the left"]);
 });
 
 it("labels a last known value, and does not offer to write it", async () => {
@@ -45,7 +45,7 @@ it("writes with a version check, reruns the diff and offers to undo", async () =
   expect(page.text(".value-diff"), "the current version must be loaded after the conflict").toContain("version 8");
   await page.click("Write to /b/x");
   expect(znodes["/b/x"]).toMatchObject({ data: "left", version: 9 });
-  expect(page.texts(".report-counts > *")).toEqual(["0 differ", "1 only on the left", "1 identical"]);
+  expect(page.texts(".report-counts > *")).toEqual(["1 only on the left", "1 identical"]);
   expect(page.text(".report")).not.toContain("/a/x");
   expect(page.root.querySelector(".value-diff")).toBeNull();
   expect(page.text(".report")).toContain("Saved /b/x. Undo…");
@@ -67,7 +67,7 @@ it("copies an ACL, but writes no private data under a different one", async () =
   // The open ACL of /b/x can be copied in the other direction.
   await page.click("Write with its ACL to /a/x");
   expect(znodes["/a/x"]!.acl).toEqual(OPEN_ACL);
-  expect(page.text(".report")).toContain("0 differ");
+  expect(page.text(".report")).not.toContain("differ");
 });
 
 it("trusts the report that two ACLs differ, although they look equal with their digests masked", async () => {
@@ -93,5 +93,5 @@ it("recursively copies a znode that exists on one side only", async () => {
   await page.click("Copy recursively to /b/new");
   await page.click("Copy 1 znode to /b/new");
   expect(page.writes).toEqual(["POST /api/jobs/copy", "POST /api/jobs/copy", "POST /api/jobs/diff"]);
-  expect(page.text(".report")).toContain("0 only on the left");
+  expect(page.text(".report")).not.toContain("only on the left");
 });

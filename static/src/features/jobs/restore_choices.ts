@@ -1,0 +1,187 @@
+// What only the review of a restore has: its moment, and the znodes to leave out.
+import { html, nothing, type TemplateResult } from "lit";
+import { live } from "lit/directives/live.js";
+import type { Burst, Report } from "../../api/endpoints";
+import { pluralize } from "../../format/numbers";
+import { getPathError, isInSubtree, joinPath } from "../../format/paths";
+import { formatList } from "../../format/text";
+import { fromInputValue, zoneName } from "../../format/time_zone";
+import { formatTimeAgo, formatTimestamp } from "../../format/times";
+import { truncateName } from "../../format/truncated_names";
+import type { AppComponent } from "../../ui/app_component";
+import { note } from "../../ui/form";
+import { textField } from "../../ui/form_fields";
+import { type Choose, NO_ANSWERS, type PlanParameters } from "./review_choices";
+
+export class RestoreChoices {
+  /** The bursts stay available after one has been chosen. */
+  private bursts: readonly Burst[] = [];
+  private enteredTime = "";
+  private enteredExclusion = "";
+
+  constructor(
+    private readonly host: AppComponent & { parameters: PlanParameters },
+    private readonly choose: Choose,
+  ) {}
+
+  /** Whether the user has typed something that the plan does not reflect. */
+  get hasUnusedInput(): boolean {
+    return this.hasUnusedTime || this.enteredExclusion !== "";
+  }
+
+  private get hasUnusedTime(): boolean {
+    return this.enteredTime !== "" && fromInputValue(this.enteredTime) !== this.host.parameters.at;
+  }
+
+  private get excluded(): readonly string[] {
+    return this.host.parameters.exclude ?? [];
+  }
+
+  rememberBursts(report: Report | null | undefined): void {
+    this.bursts = report?.bursts ?? this.bursts;
+  }
+
+  /** Asks for the moment while there is no plan. */
+  renderMoments(): TemplateResult {
+    const buttons = this.bursts.map(
+      (burst) =>
+        html`<button type="button" class="btn-quiet" @click=${() => this.chooseChange(burst.before)}>
+          <b>${formatBurst(burst)}</b> ${this.formatTime(burst.at)}
+        </button>`,
+    );
+    return html`${
+      buttons.length
+        ? html`<fieldset class="choices review-bursts">
+            <legend>Restore to just before which changes? The first of an accident undoes the later ones too.</legend>
+            ${buttons}
+          </fieldset>`
+        : nothing
+    }
+    ${this.renderTimeField()}`;
+  }
+
+  /** Names the moment of a plan, and what may be wrong with it. */
+  renderMoment({ restore_point: restorePoint, before_missed_write: beforeMissedWrite }: Report): unknown {
+    if (!restorePoint) return nothing;
+    const { at, gaps = [], burst } = restorePoint;
+    const offer = (text: string, label: string, before: string) =>
+      note("unknown", html`${text} ${renderLink(label, () => this.chooseChange(before))}`);
+    const notes = gaps.map((gap) => {
+      const period = gap.map((timeMs) => formatTimestamp(Number(timeMs))).join(" to ");
+      return note("unknown", `The state may have changed unseen in the gap from ${period}.`);
+    });
+    if (burst) {
+      const text = `This keeps a burst just before that: ${formatBurst(burst)} since ${this.formatTime(burst.at)}.`;
+      notes.push(offer(text, "Undo the whole burst", burst.before));
+    }
+    if (beforeMissedWrite) notes.push(offer("A value was missed.", "Go back to before that write", beforeMissedWrite));
+    return html`<p class="review-moment">
+        This restores the state of <b>${this.formatTime(at)}</b>. Newer znodes stay. ${this.renderBurstMenu()}
+      </p>
+      ${notes}`;
+  }
+
+  renderOptions(): TemplateResult {
+    const { path, to } = this.host.parameters;
+    const entered = this.enteredExclusion;
+    const leaveOut = (): void => {
+      this.enteredExclusion = "";
+      this.exclude([entered]);
+    };
+    const exclusionField = textField({
+      label: "Leave out",
+      value: entered,
+      hint:
+        !getPathError(entered) && isInSubtree(to ?? path, entered)
+          ? renderLink("Preview without this", leaveOut)
+          : "A full path in this subtree. End it with * for all paths that begin that way.",
+      onInput: (value) => {
+        this.enteredExclusion = value;
+        this.host.requestUpdate();
+      },
+    });
+    return html`${this.renderTimeField()} ${exclusionField}`;
+  }
+
+  /** Renders the checkbox of a row. That of a row which only groups others stands for the descendants of `path`. */
+  renderCheckbox(path: string, status: string, isGroup: boolean): TemplateResult {
+    const pattern = isGroup ? joinPath(path, "*") : path;
+    const others = this.excluded.filter((each) => !covers(each, pattern));
+    const isExcluded = others.length < this.excluded.length;
+    if (status === "extra" || (status === "skip" && !isExcluded)) return html`<span class="review-include"></span>`;
+    return html`<input
+      type="checkbox"
+      class="review-include"
+      aria-label="Restore ${isGroup ? "the znodes under " : ""}${truncateName(path)}"
+      data-tooltip="Clear this to leave it as it is"
+      .checked=${live(!isExcluded)}
+      @change=${() => (isExcluded ? this.choose({ exclude: others }) : this.exclude([pattern]))}
+    />`;
+  }
+
+  renderSubtreeLink(path: string): unknown {
+    const descendants = joinPath(path, "*");
+    if (this.excluded.some((each) => covers(each, descendants))) return nothing;
+    const link = renderLink("Leave out this znode and its descendants", () => this.exclude([path, descendants]));
+    return html`<p class="field-message">${link}</p>`;
+  }
+
+  private exclude(patterns: readonly string[]): void {
+    this.choose({ exclude: [...new Set([...this.excluded, ...patterns])] });
+  }
+
+  private chooseChange(before: string): void {
+    this.enteredTime = "";
+    this.choose({ ...NO_ANSWERS, before, at: null });
+  }
+
+  private renderBurstMenu(): TemplateResult | typeof nothing {
+    if (this.bursts.length < 2) return nothing;
+    const { before } = this.host.parameters;
+    const handleChange = (event: Event) => this.chooseChange((event.target as HTMLSelectElement).value);
+    const isListed = this.bursts.some((burst) => burst.before === before);
+    return html`<select aria-label="Restore to just before" @change=${handleChange}>
+      <option disabled hidden .selected=${!isListed}>Choose a burst</option>
+      ${this.bursts.map(
+        (burst) =>
+          html`<option value=${burst.before} .selected=${burst.before === before}>
+            Before ${formatBurst(burst)}, ${formatTimeAgo(this.host.view.serverNow - burst.at)}
+          </option>`,
+      )}
+    </select>`;
+  }
+
+  private renderTimeField(): TemplateResult {
+    const preview = () => this.choose({ ...NO_ANSWERS, before: "", at: fromInputValue(this.enteredTime) });
+    return textField({
+      label: "Time",
+      type: "datetime-local",
+      value: this.enteredTime,
+      hint: this.hasUnusedTime
+        ? renderLink("Preview this time", preview)
+        : `To restore to another moment, in ${zoneName(this.host.view.serverNow)}.`,
+      onInput: (value) => {
+        this.enteredTime = value;
+        this.host.requestUpdate();
+      },
+    });
+  }
+
+  private formatTime(timeMs: number): string {
+    return `${formatTimestamp(timeMs)} (${formatTimeAgo(this.host.view.serverNow - timeMs)})`;
+  }
+}
+
+/** A final * in an excluded path stands for any rest. */
+function covers(excluded: string, path: string): boolean {
+  return excluded === path || (excluded.endsWith("*") && path.startsWith(excluded.slice(0, -1)));
+}
+
+function renderLink(label: string, onClick: () => void): TemplateResult {
+  return html`<button type="button" class="link" @click=${onClick}>${label}</button>`;
+}
+
+function formatBurst({ deleted, overwritten, acls }: Burst): string {
+  const counts = Object.entries({ deletion: deleted, overwrite: overwritten, "ACL change": acls });
+  return formatList(counts.filter(([, count]) => count > 0).map(([noun, count]) => pluralize(count, noun)));
+}

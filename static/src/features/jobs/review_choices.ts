@@ -1,0 +1,176 @@
+// The questions that a plan needs answered, and its other options. Each choice makes a new plan.
+import { html, nothing, type TemplateResult } from "lit";
+import { live } from "lit/directives/live.js";
+import type { Report } from "../../api/endpoints";
+import { escapeInvisible } from "../../format/names";
+import { formatCount, pluralize } from "../../format/numbers";
+import { checkbox } from "../../ui/form_fields";
+
+export type Operation = "copy" | "move" | "import" | "upload" | "restore";
+
+/** The request of a copy, move, import, upload or restore. The field names are those of the API. */
+export interface PlanParameters {
+  path: string;
+  to?: string | null;
+  cluster?: string;
+  parents?: boolean;
+  directory?: string;
+  existing?: "fail" | "skip" | "overwrite";
+  ephemerals?: "skip" | "persistent";
+  acl?: boolean;
+  fallback_acl?: "fail" | "inherit" | "open";
+  existing_acls?: "fail" | "apply" | "keep";
+  expose_data?: boolean;
+  delete_extra?: boolean;
+  include_changes?: boolean;
+  /** Without `before` and `at`, a restore undoes only a clean deletion. */
+  before?: string;
+  at?: number | null;
+  exclude?: readonly string[];
+  uncertain_acls?: "fail" | "apply" | "ignore";
+}
+
+export type Choose = (changes: Partial<PlanParameters>) => void;
+
+/** The answers about one moment do not apply to another, which has other differences. */
+export const NO_ANSWERS: Partial<PlanParameters> = {
+  existing: "fail",
+  fallback_acl: "fail",
+  existing_acls: "fail",
+  uncertain_acls: "fail",
+  expose_data: false,
+};
+
+interface Question {
+  parameter: "existing" | "fallback_acl" | "existing_acls" | "uncertain_acls" | "expose_data";
+  text: string;
+  /** Maps the label of each answer to the parameter's value. */
+  answers: Record<string, string | boolean>;
+  details?: readonly string[] | undefined;
+  /** Whether the plan cannot be applied without an answer. */
+  isOpen: boolean;
+}
+
+/** Returns the questions that the plan needs, and those that have been answered, so that the user can reconsider. */
+export function listQuestions(operation: Operation, parameters: PlanParameters, report: Report): Question[] {
+  if (operation === "upload") return [];
+  const { counts, differing_count: differingCount = 0, uncertain_acls: uncertainAcls } = report;
+  const some = (status: string) => (counts[status] ? pluralize(counts[status], "znode") : "some znodes");
+  const questions: [isNeeded: unknown, Omit<Question, "isOpen">][] = [
+    [
+      uncertainAcls,
+      {
+        parameter: "uncertain_acls",
+        text: "These ACLs were replaced at an unknown time, so they may predate a secret",
+        answers: { "Restore them": "apply", "Ignore them": "ignore" },
+        details: uncertainAcls,
+      },
+    ],
+    [
+      counts["conflict"],
+      {
+        parameter: "existing",
+        text: differingCount
+          ? `${formatCount(differingCount)} ${differingCount === 1 ? "znode differs" : "znodes differ"}`
+          : "If a znode differs later",
+        answers: { Overwrite: "overwrite", Keep: "skip" },
+      },
+    ],
+    [
+      counts["no-acl"],
+      {
+        parameter: "fallback_acl",
+        text: `The ACL of ${some("no-acl")} is unavailable`,
+        answers: { "Inherit the parent’s, which may be less strict": "inherit", "Let anyone read and modify": "open" },
+      },
+    ],
+    [
+      counts["wider-acl"],
+      {
+        parameter: "existing_acls",
+        text: `The new ACL of ${some("wider-acl")} may grant more`,
+        answers: { "Apply the new ACLs": "apply", "Leave all existing ACLs": "keep" },
+      },
+    ],
+    [
+      counts["exposed"],
+      {
+        parameter: "expose_data",
+        text: `The private data of ${some("exposed")} may get more readers`,
+        answers: { "Expose it": true },
+      },
+    ],
+  ];
+  return questions.flatMap(([isNeeded, question]) => {
+    const isAnswered = Object.values(question.answers).includes(parameters[question.parameter] ?? "");
+    const isRelevant = question.parameter === "existing" ? differingCount || parameters.include_changes : isAnswered;
+    return isNeeded || isRelevant ? [{ ...question, isOpen: Boolean(isNeeded) && !isAnswered }] : [];
+  });
+}
+
+export function renderQuestion(question: Question, parameters: PlanParameters, choose: Choose): TemplateResult {
+  const { parameter, text, answers, details = [], isOpen } = question;
+  const inputs = Object.entries(answers).map(([label, value]) => {
+    const handleChange = (event: Event) => choose({ [parameter]: (event.target as HTMLInputElement).checked && value });
+    return html`<label>
+      <input
+        type=${value === true ? "checkbox" : "radio"}
+        name=${parameter}
+        value=${value}
+        .checked=${live(parameters[parameter] === value)}
+        @change=${handleChange}
+      />
+      ${label}
+    </label>`;
+  });
+  return html`<div class="review-question" role="group" aria-labelledby="question-${parameter}" ?data-open=${isOpen}>
+    <b id="question-${parameter}">${text}:</b> ${inputs}
+    ${details.length ? html`<p class="field-message" tabindex="0">${details.map(escapeInvisible).join(" ")}</p>` : nothing}
+  </div>`;
+}
+
+/** Renders the options that a plan rarely needs. */
+export function renderOptions(
+  operation: Operation,
+  parameters: PlanParameters,
+  choose: Choose,
+  { canDelete }: { canDelete: boolean },
+): TemplateResult {
+  const { acl = true, ephemerals, fallback_acl: fallbackAcl } = parameters;
+  const deleteExtra = checkbox(
+    "Delete extra",
+    "Delete the znodes at the destination that are not in the source.",
+    parameters.delete_extra ?? false,
+    (isChecked) => choose({ delete_extra: isChecked }),
+  );
+  if (operation === "upload") {
+    return html`${checkbox(
+      "Inherit ACLs",
+      "New znodes get their parent’s ACL. Otherwise, any client can read and modify them.",
+      fallbackAcl !== "open",
+      (isChecked) => choose({ fallback_acl: isChecked ? "inherit" : "open" }),
+    )}
+    ${canDelete ? deleteExtra : nothing}`;
+  }
+  const includeChanges = checkbox(
+    "Include later changes",
+    "Copy the source’s current values. Otherwise, a change after this review stops the job.",
+    parameters.include_changes ?? false,
+    (isChecked) => choose({ include_changes: isChecked }),
+  );
+  return html`${checkbox(
+    "Include ACLs",
+    fallbackAcl === "open"
+      ? "Otherwise, any client can read and modify all new znodes."
+      : "Otherwise, new znodes inherit their parent’s ACL.",
+    acl,
+    (isChecked) => choose({ acl: isChecked }),
+  )}
+  ${checkbox(
+    "Include ephemeral znodes",
+    "They become persistent. Otherwise, they are skipped.",
+    ephemerals === "persistent",
+    (isChecked) => choose({ ephemerals: isChecked ? "persistent" : "skip" }),
+  )}
+  ${operation === "copy" ? [canDelete ? deleteExtra : nothing, includeChanges] : nothing}`;
+}

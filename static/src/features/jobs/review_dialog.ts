@@ -1,0 +1,340 @@
+import { initialState, Task, TaskStatus } from "@lit/task";
+import { html, nothing, type TemplateResult } from "lit";
+import { customElement, state } from "lit/decorators.js";
+import { keyed } from "lit/directives/keyed.js";
+import type { Outcome } from "../../api/client";
+import type { Difference, Job, JobResponse, Report } from "../../api/endpoints";
+import { escapeInvisible, renderZnodePath } from "../../format/names";
+import { pluralize } from "../../format/numbers";
+import { isUnder, parentOf } from "../../format/paths";
+import { truncateName } from "../../format/truncated_names";
+import type { ErrorInfo } from "../../live/protocol";
+import { Dialog } from "../../ui/dialog";
+import { errorNote, FormController, note, pathHeading, scrollIntoView } from "../../ui/form";
+import { confirmPathField, fileField } from "../../ui/form_fields";
+import { ZnodeSubscription } from "../../ui/topic_controller";
+import { resolveDifferencePath } from "./comparison";
+import { describeApplyButton, type JobPhase } from "./dry_run_form";
+import { type FollowUp, JobDialog } from "./job_dialog";
+import type { RowSelection } from "./job_report";
+import {
+  getJobError,
+  localizeTimes,
+  renderCounterWarning,
+  renderJobProgress,
+  renderJobStatus,
+  renderWriteWarnings,
+} from "./job_summary";
+import { RestoreChoices } from "./restore_choices";
+import { listQuestions, type Operation, type PlanParameters, renderOptions, renderQuestion } from "./review_choices";
+import "./review_values";
+import "./review.css";
+
+interface ReviewOptions {
+  /** The body of an import or upload. */
+  file?: File | null;
+  /** The dialog in which the user has entered the source and the destination. */
+  form?: Dialog;
+  /** A finished dry run with these parameters. */
+  dryRun?: Job;
+}
+
+interface Attempt {
+  job: Job | null;
+  error: ErrorInfo | null;
+}
+
+const VERBS: Record<Operation, string> = {
+  copy: "Copy",
+  move: "Move",
+  import: "Import into",
+  upload: "Upload to",
+  restore: "Restore",
+};
+
+/** The first row with one of these statuses is selected, because it can destroy a value. */
+const OVERWRITE_STATUSES = new Set(["overwrite", "conflict", "wider-acl"]);
+
+/** Shows what a copy, move, import, upload or restore would change, asks for the choices that it needs, and applies it. */
+@customElement("zs-review-dialog")
+export class ReviewDialog extends Dialog {
+  readonly kind = "review";
+
+  @state() parameters: PlanParameters;
+  @state() private file: File | null;
+  /** The row that the user has selected. It stays selected in the next plan. */
+  @state() private selected: Difference | null = null;
+  /** The text that the user has typed to confirm a move. It must equal the source path. */
+  @state() private confirmation = "";
+  /** The ID of the dry run in progress, or "". */
+  @state() private runningId = "";
+  private unusedDryRun: Job | undefined;
+
+  private readonly restore: RestoreChoices | null;
+  /** Only a restore creates no missing parents. `parent.exists` is null while the parent is loading. */
+  private readonly parent = new ZnodeSubscription(this, () => (this.restore ? parentOf(this.destination) : ""));
+  private readonly attempt = new Task(this, {
+    args: () => [!this.restore || this.parent.exists, this.parameters, this.file] as const,
+    task: ([canStart], { signal }) => (canStart ? this.makePlan(signal) : initialState),
+    onComplete: ({ job }) => this.restore?.rememberBursts(job?.report),
+  });
+  private readonly form: FormController<JobResponse> = new FormController(this, {
+    describe: () => `${this.verb} ${truncateName(this.parameters.path)}`,
+    isValid: () => this.canApply,
+    send: () => this.send({ dry_run_id: this.dryRun!.id }),
+    onSuccess: ({ job }) => this.services.dialogs.open(new JobDialog(job.id, { getFollowUps: this.getFollowUps })),
+  });
+
+  constructor(
+    private readonly operation: Operation,
+    parameters: PlanParameters,
+    private readonly options: ReviewOptions = {},
+  ) {
+    super();
+    this.parameters = parameters;
+    this.file = options.file ?? null;
+    this.unusedDryRun = options.dryRun;
+    this.restore = operation === "restore" ? new RestoreChoices(this, this.choose) : null;
+    this.observe(() => this.services.jobs);
+  }
+
+  /** Returns the review of a dry run whose dialog is gone, or null if it is of another kind or cannot be applied. */
+  static resume(dryRun: Job, file: File | undefined): ReviewDialog | null {
+    const { plan, report } = dryRun;
+    if (!plan || !report?.summary) return null;
+    // A query has only strings, whereas the job's parameters have their types.
+    const entries = Object.entries(plan.parameters)
+      .filter(([name]) => name !== "dry_run_id")
+      .map(([name, value]) => [name, plan.needs_file ? (dryRun.parameters[name] ?? value) : value]);
+    const parameters = { path: dryRun.path, ...Object.fromEntries(entries) } as PlanParameters;
+    return new ReviewDialog(plan.endpoint.split("/").at(-1) as Operation, parameters, { dryRun, file: file ?? null });
+  }
+
+  override disconnectedCallback(): void {
+    super.disconnectedCallback();
+    this.attempt.abort();
+  }
+
+  private readonly choose = (changes: Partial<PlanParameters>): void => {
+    this.parameters = { ...this.parameters, ...changes };
+  };
+
+  private get destination(): string {
+    return this.parameters.to ?? this.parameters.path;
+  }
+
+  private get verb(): string {
+    const isRename = this.operation === "move" && parentOf(this.destination) === parentOf(this.parameters.path);
+    return isRename ? "Rename" : VERBS[this.operation];
+  }
+
+  private get lacksFile(): boolean {
+    return (this.operation === "import" || this.operation === "upload") && !this.file;
+  }
+
+  private get isLoading(): boolean {
+    return this.parent.exists !== false && this.attempt.status !== TaskStatus.COMPLETE;
+  }
+
+  /** The latest finished dry run. It stays on display while the next one is running. */
+  private get dryRun(): Job | null {
+    const job = this.parent.exists === false ? null : this.attempt.value?.job;
+    return job?.state === "done" ? job : null;
+  }
+
+  private get canApply(): boolean {
+    const { dryRun } = this;
+    if (!dryRun || dryRun.plan?.obstacle || this.isLoading || this.lacksFile || this.restore?.hasUnusedInput)
+      return false;
+    const isConfirmed = this.operation !== "move" || this.confirmation === this.parameters.path;
+    return isConfirmed && !this.hasOpenQuestion(dryRun.report!) && describeApplyButton(dryRun) !== null;
+  }
+
+  private hasOpenQuestion(report: Report): boolean {
+    return listQuestions(this.operation, this.parameters, report).some(({ isOpen }) => isOpen);
+  }
+
+  protected override render(): TemplateResult {
+    const { dryRun, parameters } = this;
+    const { form } = this.options;
+    const back = html`<button type="button" class="btn-text" @click=${() => this.services.dialogs.open(form!)}>
+      Back
+    </button>`;
+    const fields = html`<header class="review-heading">
+        <div>${pathHeading(this.verb, parameters.path)}</div>
+        ${form ? back : nothing}
+      </header>
+      ${dryRun ? this.renderPlan(dryRun, dryRun.report!) : this.renderWithoutPlan()} ${this.renderFile()}
+      ${dryRun || (this.attempt.value && !this.restore) ? this.renderFoldedOptions() : nothing}
+      ${this.operation === "move" && dryRun ? this.renderConfirmation() : nothing}`;
+    const button = dryRun && describeApplyButton(dryRun);
+    return this.form.render(fields, {
+      label: button?.label ?? this.verb.split(" ")[0]!,
+      destructive: button?.variant === "danger",
+      // Only a restore is certain to overwrite nothing at first.
+      focus: this.restore ? "submit" : "cancel",
+      pendingLabel: this.isLoading ? "Loading…" : "",
+    });
+  }
+
+  private renderWithoutPlan(): unknown {
+    if (this.parent.exists === false) return this.renderMissingParent();
+    if (this.isLoading) return this.renderProgress();
+    const { job, error } = this.attempt.value!;
+    // A restore that lists bursts has not failed, but needs a choice.
+    if (job?.report?.bursts) return html`${this.restore?.renderMoments()} ${renderWriteWarnings([job])}`;
+    return html`${errorNote(error)} ${job?.report ? this.restore?.renderMoment(job.report) : nothing}
+    ${this.restore?.renderMoments()}`;
+  }
+
+  private renderProgress(): TemplateResult {
+    const job = this.services.jobs.find(this.runningId);
+    if (job?.state !== "running" || !job.done) return html`<p role="status">Loading…</p>`;
+    const runInBackground = (): void => {
+      this.runningId = "";
+      this.close();
+    };
+    return html`${renderJobProgress(job)} ${renderJobStatus(job)}
+      <p class="field-message">
+        <button type="button" class="link" @click=${runInBackground}>Run in background</button>
+      </p>`;
+  }
+
+  private renderPlan(dryRun: Job, report: Report): TemplateResult {
+    const { operation, parameters } = this;
+    const progress = this.isLoading ? this.services.jobs.find(this.runningId)?.message : "";
+    const remarks = progress || [report.remarks, ...(report.inherited_acls ?? [])].join(" ").trim();
+    const obstacle = this.isLoading || this.hasOpenQuestion(report) ? null : (dryRun.plan?.obstacle ?? null);
+    return html`<p class="review-summary" role="status" aria-busy=${this.isLoading}>
+        <b>${escapeInvisible(report.summary ?? "")}</b> <small>${escapeInvisible(localizeTimes(remarks))}</small>
+      </p>
+      ${this.restore?.renderMoment(report)}
+      ${listQuestions(operation, parameters, report).map((question) => renderQuestion(question, parameters, this.choose))}
+      ${errorNote(obstacle)} ${renderWriteWarnings([dryRun])} ${renderCounterWarning(report)}
+      ${report.differences.length ? this.renderChanges(dryRun, report.differences) : nothing}`;
+  }
+
+  private renderChanges(dryRun: Job, rows: readonly Difference[]): TemplateResult {
+    const { restore } = this;
+    const row =
+      rows.find(({ path, source }) => path === this.selected?.path && source === this.selected.source) ??
+      rows.find(({ status }) => OVERWRITE_STATUSES.has(status)) ??
+      rows[0]!;
+    const selection: RowSelection = {
+      row,
+      select: (difference) => (this.selected = difference),
+      renderControl: (path, status, isGroup) => restore?.renderCheckbox(path, status, isGroup),
+    };
+    const hasDescendants = rows.some(({ path, status }) => status !== "extra" && isUnder(`/${path}`, `/${row.path}`));
+    return html`<div class="review-changes" aria-busy=${this.isLoading}>
+      <zs-job-report .job=${dryRun} .selection=${selection}></zs-job-report>
+      <section class="review-values" aria-label="Selected znode">
+        ${keyed(row, html`<zs-review-values .job=${dryRun} .difference=${row} .file=${this.file}></zs-review-values>`)}
+        ${hasDescendants && row.path ? restore?.renderSubtreeLink(resolveDifferencePath(dryRun, row)!) : nothing}
+      </section>
+    </div>`;
+  }
+
+  private renderFoldedOptions(): TemplateResult {
+    const { operation, parameters } = this;
+    // The page does not know the permissions on another cluster.
+    const canDelete =
+      Boolean(parameters.cluster) ||
+      this.services.permissions.paths.allowsInSubtree("subtree.delete", this.destination);
+    return html`<details class="review-options" @toggle=${({ target }: Event) => scrollIntoView(target as Element)}>
+      <summary>Options</summary>
+      <fieldset ?disabled=${this.lacksFile}>
+        ${renderOptions(operation, parameters, this.choose, { canDelete })} ${this.restore?.renderOptions()}
+      </fieldset>
+    </details>`;
+  }
+
+  /** The backend does not keep the file of a dry run, so another page must ask for it. */
+  private renderFile(): TemplateResult | typeof nothing {
+    if (!this.options.dryRun?.plan?.needs_file || this.options.file) return nothing;
+    return html`<div class="payload">
+      ${fileField("File of the dry run", this.file, (file) => (this.file = file))}
+    </div>`;
+  }
+
+  private renderConfirmation(): TemplateResult {
+    const label = "To confirm, type the source path";
+    const field = confirmPathField(
+      label,
+      this.parameters.path,
+      this.confirmation,
+      (text) => (this.confirmation = text),
+    );
+    return html`<div class="review-confirmation">${field}</div>`;
+  }
+
+  private renderMissingParent(): TemplateResult {
+    const parentPath = parentOf(this.destination);
+    const showParent = (): void => {
+      this.close();
+      this.services.navigation.showZnode(parentPath);
+    };
+    return note(
+      "unknown",
+      html`The parent ${renderZnodePath(parentPath)} does not exist. Restore it first.
+        <button type="button" class="link" @click=${showParent}>View its history</button>`,
+    );
+  }
+
+  /** Runs a dry run, which is canceled if the user makes another choice or closes the dialog. */
+  private async makePlan(signal: AbortSignal): Promise<Attempt> {
+    const { jobs } = this.services;
+    const { unusedDryRun } = this;
+    this.unusedDryRun = undefined;
+    if (unusedDryRun) return { job: unusedDryRun, error: null };
+    if (this.lacksFile) return { job: null, error: { code: "bad-request", message: "Choose the file again." } };
+    const { ok, value, error } = await this.send({ dry_run: true });
+    if (!ok) return { job: null, error };
+    const { id } = value.job;
+    if (signal.aborted) return this.discard(id);
+    this.runningId = id;
+    return new Promise((resolve) => {
+      const finish = (job: Job) => resolve({ job, error: getJobError(job) });
+      if (value.job.state !== "running") return finish(value.job);
+      const unsubscribe = jobs.onEnd(id, finish);
+      signal.addEventListener("abort", () => {
+        unsubscribe();
+        if (this.runningId === id) this.discard(id);
+      });
+    });
+  }
+
+  private discard(id: string): Attempt {
+    const { jobs } = this.services;
+    if (jobs.find(id)?.state === "running") {
+      void jobs.waitFor(id); // This prevents a toast.
+      void jobs.cancel(id);
+    }
+    return { job: null, error: null };
+  }
+
+  private send(phase: JobPhase): Promise<Outcome<JobResponse>> {
+    const confirmation = this.operation === "move" ? { confirm: this.confirmation } : {};
+    // The consent to long lists also covers the plans that follow from the user's choices.
+    const consent = this.dryRun?.parameters["list_all"] ? { list_all: true } : {};
+    const parameters = { ...this.parameters, ...confirmation, ...consent, ...phase };
+    return this.services.jobs.send(`/api/jobs/${this.operation}`, parameters, this.file);
+  }
+
+  private readonly getFollowUps = (job: Job): FollowUp[] => {
+    if (job.state === "done") return [];
+    const { operation, parameters, file } = this;
+    const restorePoint = job.report?.restore_point;
+    const review = (changes: Partial<PlanParameters>): void => {
+      const moment = restorePoint ? { before: restorePoint.before, at: null } : {};
+      this.services.dialogs.open(new ReviewDialog(operation, { ...parameters, ...moment, ...changes }, { file }));
+    };
+    const again: FollowUp = { label: "Review again…", variant: "quiet", onClick: () => review({}) };
+    const conflicts = (job.report?.differences ?? [])
+      .filter(({ status }) => status === "conflict")
+      .flatMap((difference) => resolveDifferencePath(job, difference) ?? []);
+    if (!this.restore || !conflicts.length) return [again];
+    const onClick = () => review({ exclude: [...(parameters.exclude ?? []), ...conflicts] });
+    return [again, { label: `Leave out ${pluralize(conflicts.length, "znode")}…`, variant: "main", onClick }];
+  };
+}

@@ -1,0 +1,103 @@
+import { expect, it } from "vitest";
+import type { Report } from "../../../src/api/endpoints";
+import { ReviewDialog } from "../../../src/features/jobs";
+import { fromInputValue } from "../../../src/format/time_zone";
+import { waitFor } from "../../support/clock";
+import { createJob, OperatorPage } from "./support";
+
+const RESTORE_POINT = { before: "9-0", at: 1_700_000_000_000 };
+
+const SIDE = { source: "live", path: "/parent/deleted/a", exists: true, acl: null, missing_reason: "" };
+
+async function openRestoreDialog(fields: Partial<Report>, values: object = { old: SIDE, new: SIDE }) {
+  const requests: unknown[] = [];
+  const report = { counts: { create: 1 }, differences: [], truncated: false, restore_point: RESTORE_POINT, ...fields };
+  const page = await OperatorPage.create(({ pathname, body }) => {
+    if (pathname.endsWith("/values")) return values;
+    if (pathname !== "/api/jobs/restore") return undefined;
+    return { job: createJob({ id: `job-${requests.push(body)}`, path: "/parent/deleted", report }) };
+  });
+  page.fakeTree.add("/parent");
+  await page.open(new ReviewDialog("restore", { path: "/parent/deleted" }));
+  await waitFor(() => expect(page.text()).toContain("This restores the state of"));
+  return { page, requests, canSubmit: () => !page.find<HTMLButtonElement>('[type="submit"]').disabled };
+}
+
+it("names a gap, and offers the moment before a missed write", async () => {
+  const { page, requests } = await openRestoreDialog({
+    restore_point: { ...RESTORE_POINT, gaps: [[1, 2]] },
+    before_missed_write: "7-0",
+  });
+  expect(page.text()).toContain("changed unseen in the gap");
+  await page.click("Go back to before that write");
+  expect(requests.at(-1)).toMatchObject({ before: "7-0", dry_run: true });
+});
+
+it("does not restore while an entered time has not been previewed", async () => {
+  const { page, requests, canSubmit } = await openRestoreDialog({});
+  await page.fill("Time", "2023-01-02T03:04:05");
+  expect(canSubmit()).toBe(false);
+  await page.click("Preview this time");
+  expect(requests.at(-1)).toMatchObject({ at: fromInputValue("2023-01-02T03:04:05") });
+  await waitFor(() => expect(canSubmit()).toBe(true));
+});
+
+it("needs a choice about ACLs of uncertain time", async () => {
+  const { page, requests, canSubmit } = await openRestoreDialog({ uncertain_acls: ["/a had the ACL ip:10.0.0.1:r."] });
+  expect(page.text()).toContain("ip:10.0.0.1:r");
+  expect(canSubmit()).toBe(false);
+  page.find<HTMLInputElement>('[name="uncertain_acls"][value="apply"]').click();
+  await waitFor(() => expect(requests.at(-1)).toMatchObject({ uncertain_acls: "apply" }));
+  await waitFor(() => expect(canSubmit()).toBe(true));
+});
+
+const DIFFERING: Partial<Report> = {
+  counts: { conflict: 2, create: 1 },
+  differing_count: 2,
+  differences: [
+    { path: "a", status: "conflict", differs: ["data"] },
+    { path: "a/b", status: "conflict", differs: ["data"] },
+    { path: "c", status: "create" },
+  ],
+};
+
+it("asks about differing znodes without an error, and forgets the answer for another moment", async () => {
+  const { page, requests, canSubmit } = await openRestoreDialog({ ...DIFFERING, before_missed_write: "7-0" });
+  expect(page.texts(".review-question")).toEqual(["2 znodes differ: Overwrite Keep"]);
+  expect([canSubmit(), page.texts('[role="alert"]')]).toEqual([false, []]);
+  await page.choose("overwrite");
+  expect(requests.at(-1)).toMatchObject({ existing: "overwrite", dry_run: true });
+  await page.click("Go back to before that write");
+  expect(requests.at(-1)).toMatchObject({ existing: "fail", before: "7-0" });
+});
+
+it("loads the values of the selected row only", async () => {
+  const { page } = await openRestoreDialog(DIFFERING);
+  const listLoadedRows = () =>
+    page.server.requests.filter(({ pathname }) => pathname.endsWith("/values")).map(({ query }) => query.get("row"));
+  expect(listLoadedRows()).toEqual(["0"]);
+  await page.click("/parent/deleted/c");
+  expect(listLoadedRows()).toEqual(["0", "2"]);
+});
+
+it("says that a side has changed, or cannot be shown", async () => {
+  const values = { old: { ...SIDE, has_changed: true }, new: { ...SIDE, missing_reason: "acl-denied" } };
+  const { page } = await openRestoreDialog(DIFFERING, values);
+  expect(page.text(".review-values")).toMatch(/has changed since this plan.*Only admins can see/);
+});
+
+it("leaves out a row or its subtree, and takes a row back", async () => {
+  const { page, requests } = await openRestoreDialog(DIFFERING);
+  const toggle = async (name: string) => {
+    page.find(`[aria-label="Restore /parent/deleted/${name}"]`).click();
+    await page.settle();
+  };
+  await toggle("c");
+  await page.click("Leave out this znode and its descendants");
+  await toggle("c");
+  expect(requests.slice(1)).toMatchObject([
+    { exclude: ["/parent/deleted/c"] },
+    { exclude: ["/parent/deleted/c", "/parent/deleted/a", "/parent/deleted/a/*"] },
+    { exclude: ["/parent/deleted/a", "/parent/deleted/a/*"] },
+  ]);
+});
