@@ -1,13 +1,15 @@
-"""Measure the dry run and the deletion of a leak: many children of one parent, with and without a filter.
+"""Measure the dry run, the deletion and the restore of a leak: many children of one parent.
 
-A dry run is compared with the mirror's initial load of the same tree. A deletion is compared with a bare kazoo loop
-that sends transactions of the same size, one at a time, while no bridge is running. Jobs are not throttled, except in
-on-demand mode. The ensemble has three servers, and the bridge records the history.
+A dry run is compared with the mirror's initial load of the same tree. A deletion is compared with zkCli's deleteall,
+once the history has the ACLs. Recording those is measured by itself. The bare kazoo loop, which sends transactions of
+the same size, is only information. Both peers run without a bridge. Jobs are not throttled, except in on-demand mode.
+The ensemble has three servers, and the bridge records the history.
 """
 
 from __future__ import annotations
 
 import statistics
+import subprocess
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -26,11 +28,15 @@ from tests.tools.benchmarks.initial_load import make_reader_command, run_reader
 from tests.tools.benchmarks.metrics import Metric
 from tests.tools.benchmarks.plans import JOB_TIMEOUT_SECONDS, wait_for_history
 from tests.tools.benchmarks.runner import Rounds
+from zkbridge.lab.java import find
 
 ZNODE_COUNTS = (30_000, 300_000)
 LOAD_REPETITIONS = 3
 # The command line's rate. The tests' client polls faster, which takes a noticeable share of the web process.
 POLL_INTERVAL_SECONDS = 0.2
+
+# By default, zkCli cannot receive the names of so many children.
+ZKCLI_BUFFER_BYTES = 20_000_000
 
 ROOT = "/leak"
 JOBS = {"without a filter": ("delete", {}), "with a filter": ("delete-filtered", {"pattern": "task-*"})}
@@ -56,6 +62,23 @@ def time_bare_deletion(client: KazooClient, count: int) -> float:
     return time.monotonic() - started
 
 
+def time_deleteall(client: KazooClient, hosts: str) -> float:
+    java = find()
+    options = [f"-Djute.maxbuffer={ZKCLI_BUFFER_BYTES}", "-cp", java.classpath]
+    command = [java.java, *options, "org.apache.zookeeper.ZooKeeperMain", "-server", hosts, "deleteall", ROOT]
+    started = time.monotonic()
+    subprocess.run(command, capture_output=True, check=True, timeout=JOB_TIMEOUT_SECONDS)
+    seconds = time.monotonic() - started
+    assert count_children(client) == 0
+    return seconds
+
+
+def count_children(client: KazooClient) -> int:
+    client.sync("/")
+    stat = client.exists(ROOT)
+    return int(stat.numChildren) if stat else 0
+
+
 @contextmanager
 def serve(hosts: str) -> Iterator[tuple[Stack, ApiClient]]:
     """Start Zooscope, and wait until the mirror and the history have the tree."""
@@ -69,36 +92,54 @@ def serve(hosts: str) -> Iterator[tuple[Stack, ApiClient]]:
         yield stack, api
 
 
-def time_job(api: ApiClient, endpoint: str, body: dict[str, Any]) -> tuple[dict[str, Any], float]:
-    """Run a job, and return it with its duration in seconds."""
+def time_job(api: ApiClient, endpoint: str, body: dict[str, Any], state: str = "done") -> tuple[dict[str, Any], float]:
+    """Run a job, check that it ends in ``state``, and return it with its duration in seconds."""
     job = api.post(f"/api/jobs/{endpoint}", {"path": ROOT, **body})["job"]
     deadline = time.monotonic() + JOB_TIMEOUT_SECONDS
     while job["state"] == "running" and time.monotonic() < deadline:
         time.sleep(POLL_INTERVAL_SECONDS)
         job = api.get(f"/api/jobs/{job['id']}")["job"]
-    assert job["state"] == "done", (job["message"], job.get("problem"))
+    assert job["state"] == state, (job["message"], job.get("problem"))
     return job, (job["ended_at"] - job["started_at"]) / 1_000
+
+
+def time_acl_recording(api: ApiClient, client: KazooClient) -> float:
+    """Let a deletion record the ACLs, and then stop at a conflict. In the background, that would take 25 minutes."""
+    dry_run, _ = time_job(api, "delete", {"dry_run": True})
+    client.set(ROOT, b"changed")
+    job, seconds = time_job(api, "delete", {"confirm": ROOT, "dry_run_id": dry_run["id"]}, "failed")
+    assert (job["problem"]["code"], job["done"]) == ("wrong-version", 0), job
+    return seconds
 
 
 def measure(client: KazooClient, hosts: str, count: int) -> list[Metric]:
     create_leak(client, count)
     loads = [run_reader(make_reader_command("mirror", hosts)).seconds for _ in range(LOAD_REPETITIONS)]
     load_seconds = statistics.median(loads)
-    bare_seconds = time_bare_deletion(client, count)
-    metrics = []
+    metrics = [Metric(f"bare kazoo loop, {count:,} znodes", time_bare_deletion(client, count), "s")]
+    create_leak(client, count)
+    zkcli_seconds = time_deleteall(client, hosts)
+    create_leak(client, count)
     for label, (endpoint, body) in JOBS.items():
-        create_leak(client, count)
         with serve(hosts) as (_, api):
+            recording_seconds = time_acl_recording(api, client)
             dry_run, dry_run_seconds = time_job(api, endpoint, {**body, "dry_run": True})
-            _, delete_seconds = time_job(api, endpoint, {**body, "confirm": ROOT, "dry_run_id": dry_run["id"]})
-        client.sync("/")
-        remaining = client.exists(ROOT)
-        assert remaining is None or not remaining.numChildren, remaining
+            job, delete_seconds = time_job(api, endpoint, {**body, "confirm": ROOT, "dry_run_id": dry_run["id"]})
+            assert count_children(client) == 0
+            wait_for_history(api)
+            # A missing ACL would block this. It also brings the leak back for the next job.
+            moment = {"before": hex(int(job["report"]["zxid"], 16) + 1)}
+            preview, preview_seconds = time_job(api, "restore", {**moment, "dry_run": True})
+            _, restore_seconds = time_job(api, "restore", {**moment, "dry_run_id": preview["id"]})
+            assert count_children(client) == count
         name = f"{count:,} znodes {label}"
         metrics += [
             Metric(f"dry run, {name}", dry_run_seconds, "s", load_seconds, "initial load", max_ratio=3),
-            Metric(f"delete, {name}", delete_seconds, "s", bare_seconds, "bare kazoo loop", max_ratio=1.5),
+            Metric(f"recording the ACLs, {name}", recording_seconds, "s"),
+            Metric(f"delete, {name}", delete_seconds, "s", zkcli_seconds, "zkCli's deleteall", max_ratio=1),
+            Metric(f"restore with its dry run, {name}", preview_seconds + restore_seconds, "s"),
         ]
+    time_bare_deletion(client, count)
     return metrics
 
 
@@ -107,7 +148,8 @@ def compare_cost(small: Metric, large: Metric) -> Metric:
     small_count, large_count = ZNODE_COUNTS
     small_us = 1e6 * small.value / small_count
     large_us = 1e6 * large.value / large_count
-    return Metric(f"per znode: {large.name}", large_us, "µs", small_us, f"with {small_count:,}", max_ratio=1.25)
+    max_ratio = None if large.max_ratio is None else 1.25
+    return Metric(f"per znode: {large.name}", large_us, "µs", small_us, f"with {small_count:,}", max_ratio=max_ratio)
 
 
 def run_rounds() -> Rounds:

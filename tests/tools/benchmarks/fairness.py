@@ -207,7 +207,8 @@ async def measure_jobs(stack: Stack, client: KazooClient) -> list[Metric]:
 def run_competing_jobs(stack: Stack) -> list[Metric]:
     """Count how many jobs of two ordinary users are rejected while one viewer keeps comparing 20,000 znodes."""
     heavy_user = SignedInUser(stack.links["viewer"])
-    other_user = SignedInUser(stack.links["viewer"])
+    # All users of an invite link share one quota, so the other user needs a name.
+    other_user = SignedInUser(json.loads(stack.manage("links", "--role=admin", "--base", stack.origin))["admin"])
     operator = SignedInUser(stack.links["operator"])
     end = time.monotonic() + 60
 

@@ -26,8 +26,6 @@ REGRESSION_LIMITS: dict[str, float] = {
     "CPU with 50 rules": 1.3,  # 0.98
     "dry run, 300,000 znodes without a filter": 9.5,  # 7.3, measured alone. 1.0.0rc4 gave 4.6 there.
     "dry run, 300,000 znodes with a filter": 18,  # 13.9
-    "delete, 300,000 znodes without a filter": 20,  # 15.1
-    "delete, 300,000 znodes with a filter": 20,  # 16.0
     "per znode: delete, 300,000 znodes without a filter": 1.7,  # 1.29
     "per znode: delete, 300,000 znodes with a filter": 2.0,  # 1.54
 }
