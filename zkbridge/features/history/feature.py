@@ -158,7 +158,7 @@ class HistoryFeature:
         access = ValueAccess(history, hidden, partial(self._recheck_acls, connection), connection.session.deadline)
         for commands in (
             HistoryCommands(history, access),
-            RestorePointCommands(history, access, tree, connection.mirror.reread),
+            RestorePointCommands(history, access, tree),
             PointInTimeCommands(history, access, applications.create_detector, applications.get_session_name),
             TreePlaybackCommands(history, access, applications.create_detector, applications.get_session_name),
             UsageCommands(history, tree, hidden, get_latest_time, sessions.known_sessions, self._context.chroot),

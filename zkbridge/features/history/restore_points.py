@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import AsyncGenerator, Callable, Iterable
+from collections.abc import AsyncGenerator
 from contextlib import aclosing
 from itertools import islice
 
@@ -40,12 +40,7 @@ UNCHECKED_ACLS_WARNING = "There are too many znodes to check for ACL changes. To
 
 
 class RestorePointCommands:
-    """``reread`` is `zkbridge.mirror.mirror.Mirror.reread`."""
-
-    def __init__(
-        self, history: VisibleHistory, access: ValueAccess, tree: Tree, reread: Callable[[Iterable[Path]], None]
-    ) -> None:
-        self._reread = reread
+    def __init__(self, history: VisibleHistory, access: ValueAccess, tree: Tree) -> None:
         self._history = history
         self._access = access
         self._tree = tree
@@ -86,7 +81,6 @@ class RestorePointCommands:
         for path in paths:
             names = islice(self._tree.children(path), MAX_RECHECKED_ZNODES - len(paths))
             paths.extend(join(path, name) for name in names)
-        self._reread(paths)  # The recheck only lists a leaf, which returns no ACL version.
         if not await self._access.recheck(paths or ["/"], SUBTREE_ACL_CHECK_TIMEOUT_SECONDS):
             message = "Zooscope cannot read the current state of these znodes right now."
             raise CommandError("not-live", message, "Try again when Zooscope has reconnected.")

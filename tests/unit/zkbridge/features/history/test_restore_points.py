@@ -44,7 +44,7 @@ class History(SimulatedHistory):
         self.flush()
         tree = build_partial_tree(dict.fromkeys(("/", *existing), Znode()))
         visible = read_directly(self.store, tree)
-        commands = RestorePointCommands(visible, ValueAccess(visible, NO_FILTER, recheck), tree, lambda paths: None)
+        commands = RestorePointCommands(visible, ValueAccess(visible, NO_FILTER, recheck), tree)
         return await commands.find(FindRestorePoint("/x", **request))
 
     async def read_page(self, before: str) -> PastSubtreePage:
