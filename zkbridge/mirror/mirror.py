@@ -810,7 +810,10 @@ class Mirror:
         self._report_changes(changes)
         self._complete_values = {}
         if long_list is not None:  # As after a relaxed ACL. The tree must not pass for complete.
-            self.policy.on_list_refused(long_list)
+            # A count is briefly wrong while a hidden child comes or goes.
+            is_count_certain = long_list.path not in self._hidden_parents or not tree.count_children(long_list.path)
+            if is_count_certain:
+                self.policy.on_list_refused(long_list)
 
     # The log, the session and the status
 
