@@ -220,8 +220,9 @@ def _review(api: Api, dry_run: Json, target: Znode, file: BinaryIO | None, apply
 
 
 def _write_preview(dry_run: Json, diffs: ReportDiffs) -> None:
-    write_differences(dry_run, sys.stderr, sys.maxsize if options.get_flags().diff else PREVIEW_ROWS)
-    diffs.write(sys.stderr)
+    is_requested = options.get_flags().diff
+    write_differences(dry_run, sys.stderr, sys.maxsize if is_requested else PREVIEW_ROWS)
+    diffs.write(sys.stdout if is_requested and not is_json() else sys.stderr)
 
 
 def _write_report(job: Json, diffs: ReportDiffs) -> None:

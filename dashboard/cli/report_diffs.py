@@ -5,7 +5,7 @@ import contextlib
 import gzip
 import hashlib
 import zlib
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 from typing import BinaryIO, TextIO
 
 import msgspec
@@ -44,11 +44,11 @@ class ReportDiffs:
         """Print all diffs with ``--diff``. Otherwise values can be secrets, so print a few, and only for a person."""
         flags = get_flags()
         if flags.diff:
-            for lines in self._format(self._list_rows()).values():
+            for _, lines in self._format(self._list_rows()):
                 write(*lines, file=output)
         elif output.isatty() and not (flags.yes or is_json()):
             changed = {index: row for index, row in self._list_rows().items() if {"data", "acl"} & set(_details(row))}
-            for lines in self._format(dict(list(changed.items())[:MAX_VALUES])).values():
+            for _, lines in self._format(dict(list(changed.items())[:MAX_VALUES])):
                 write(*_shorten(lines), file=output)
             if (count := len(changed) - MAX_VALUES) > 0:
                 write(f"(For the diffs of {format_count(count, 'more znode')}, add --diff.)", file=output)
@@ -56,7 +56,7 @@ class ReportDiffs:
     def add_to_rows(self) -> None:
         """With ``--diff``, give each row the field "diff", as ``zooscope history`` does."""
         if get_flags().diff:
-            for index, lines in self._format(self._list_rows()).items():
+            for index, lines in self._format(self._list_rows()):
                 self._job["report"]["differences"][index]["diff"] = "\n".join(lines)
 
     def _list_rows(self) -> dict[int, Json]:
@@ -65,19 +65,18 @@ class ReportDiffs:
         rows = enumerate(report["differences"] if has_values else ())
         return {index: row for index, row in rows if row["status"] not in _UNCOMPARED_STATUSES}
 
-    def _format(self, rows: dict[int, Json]) -> dict[int, list[str]]:
+    def _format(self, rows: dict[int, Json]) -> Iterator[tuple[int, list[str]]]:
         in_file = self._read_file({row["path"] for row in rows.values()}) if rows else {}
-        diffs = {}
         for index, row in rows.items():
             try:
                 values = self._api.get(f"/jobs/{self._job['id']}/values", row=index, cluster=self._cluster)
                 old, new = values["old"], values["new"]
                 if new["source"] == "file" and new["exists"]:
                     new |= in_file.get(row["path"], _NOT_IN_FILE)
-                diffs[index] = self._format_row(row, old, new)
+                lines = self._format_row(row, old, new)
             except ApiError as error:
-                diffs[index] = [f"(The values of {row['path'] or 'the root'} cannot be shown. {error.message})"]
-        return diffs
+                lines = [f"(The values of {row['path'] or 'the root'} cannot be shown. {error.message})"]
+            yield index, lines
 
     def _format_row(self, row: Json, old: Json, new: Json) -> list[str]:
         lines = [f"--- {_label(old)}", f"+++ {_label(new)}"]

@@ -59,7 +59,7 @@ async def read_plan_values(report: dict[str, Any], row: dict[str, Any], target: 
         source_path = join_path(source.root, row["path"])
         new = _describe("live", source_path, await source.client.read_znode(source_path), planned[1:])
     acl = msgspec.convert(report["acls"][row["acl"]], list[AclEntry]) if "acl" in row else None
-    return RowValues(old, replace(new, acl=acl))
+    return RowValues(old, replace(new, acl=[] if acl and new.missing_reason else acl))
 
 
 async def read_diff_values(row: dict[str, Any], left: Side, right: Side | None) -> RowValues:

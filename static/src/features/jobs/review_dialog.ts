@@ -171,8 +171,8 @@ export class ReviewDialog extends Dialog {
     return this.form.render(fields, {
       label: button?.label ?? this.verb.split(" ")[0]!,
       destructive: button?.variant === "danger",
-      // Only a restore is certain to overwrite nothing at first.
-      focus: this.restore ? "submit" : "cancel",
+      // Only a restore overwrites nothing at first, unless it has inherited that answer from an earlier plan.
+      focus: this.restore && parameters.existing !== "overwrite" ? "submit" : "cancel",
       pendingLabel: this.isLoading ? "Loading…" : "",
     });
   }
