@@ -467,6 +467,7 @@ def test_values_are_shown_only_on_a_terminal_or_by_request(cli: Client, zk: Kazo
     assert "-staging" in run_on_terminal(cli, f"diff /review/new --since {moment}")
     copy = "cp /review/new /review/old"
     assert "+staging" in cli.json(f"{copy} --dry-run --diff")["report"]["differences"][0]["diff"]
+    assert b"\n-production" in cli.run(f"{copy} --diff").stdout, "the preview of an unconfirmed copy"
     for flags in ("--dry-run --format json", "--yes"):
         assert "staging" not in run_on_terminal(cli, f"{copy} {flags}")
 

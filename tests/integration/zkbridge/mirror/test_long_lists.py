@@ -20,6 +20,7 @@ from zkbridge.doctor.examination import Doctor
 from zkbridge.mirror import policy
 from zkbridge.model import long_lists
 from zkbridge.model.connect_string import parse_connect_string
+from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol.base import CommandError
 from zkbridge.runtime.connection import ConnectionConfig
 from zkbridge.zookeeper.connection import WireConnection
@@ -131,6 +132,22 @@ async def test_check_does_not_trust_a_count_that_unreadable_children_have_outdat
             transaction.commit()
             await mirror.check_requested(["/private"])
             assert "/private" not in listed
+
+
+async def test_hidden_child_that_comes_and_goes_does_not_stop_the_mirror(
+    ensemble: RunningEnsemble, zk: KazooClient
+) -> None:
+    def churn() -> None:
+        for _ in range(100):
+            zk.create("/wide/secret")
+            zk.create("/wide/new-", sequence=True)
+            zk.delete("/wide/secret")
+
+    shrink(zk, 1)
+    async with running_bridge(ensemble.hosts, PathFilter(["/wide/secret"]), mirror_max_children=LIMIT) as bridge:
+        await asyncio.to_thread(churn)
+        assert await bridge.services.connection.mirror.check_requested(["/wide"])
+        assert bridge.features.context.session.is_serving
 
 
 async def test_comparison_of_replicas_skips_the_parent_and_does_not_pass(
