@@ -63,7 +63,9 @@ class ReportDiffs:
         report = self._job["report"]
         has_values = "summary" in report or self._job["kind"] == "subtree.diff"
         rows = enumerate(report["differences"] if has_values else ())
-        return {index: row for index, row in rows if row["status"] not in _UNCOMPARED_STATUSES}
+        # In a dry run, a znode is "different" if it is kept. Its diff would read like a change.
+        omitted = (*_UNCOMPARED_STATUSES, "different") if "summary" in report else _UNCOMPARED_STATUSES
+        return {index: row for index, row in rows if row["status"] not in omitted}
 
     def _format(self, rows: dict[int, Json]) -> Iterator[tuple[int, list[str]]]:
         in_file = self._read_file({row["path"] for row in rows.values()}) if rows else {}
@@ -76,10 +78,11 @@ class ReportDiffs:
                 lines = self._format_row(row, old, new)
             except ApiError as error:
                 lines = [f"(The values of {row['path'] or 'the root'} cannot be shown. {error.message})"]
-            yield index, lines
+            if lines:
+                yield index, lines
 
     def _format_row(self, row: Json, old: Json, new: Json) -> list[str]:
-        lines = [f"--- {_label(old)}", f"+++ {_label(new)}"]
+        lines = []
         for name, side in (("old", old), ("new", new)):
             if side["has_changed"]:
                 lines.append(f"(The {name} side has changed since the dry run. This is its current state.)")
@@ -92,7 +95,8 @@ class ReportDiffs:
             lines.append("@@ ACL @@")
             sides = [(sign, side) for sign, side in (("-", old), ("+", new)) if side["exists"]]
             lines += [sign + (format_acl(side["acl"]) or "(not available)") for sign, side in sides]
-        return lines
+        is_blank = not lines and old["exists"] == new["exists"]
+        return [] if is_blank else [f"--- {_label(old)}", f"+++ {_label(new)}", *lines]
 
     def _read_file(self, paths: Collection[str]) -> dict[str, Json]:
         """Return the fields of each znode's side, or nothing if the file is another one or has another format."""

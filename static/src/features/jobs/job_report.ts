@@ -186,7 +186,9 @@ export class JobReport extends AppComponent {
   private renderDifferences({ differences }: Report): TemplateResult | typeof nothing {
     const matches = differences.filter(({ status }) => this.statusFilter === "" || status === this.statusFilter);
     if (!matches.length) return nothing;
-    const sections = splitIntoSections(matches).map((rows) =>
+    // A restore's rows must stay in place when their checkboxes change their status.
+    const staysInPlace = this.selection && this.job.report?.restore_point && matches.length <= INITIAL_ROW_COUNT;
+    const sections = (staysInPlace ? [matches.toSorted(byPath)] : splitIntoSections(matches)).map((rows) =>
       this.showsAllRows ? rows : rows.slice(0, INITIAL_ROW_COUNT),
     );
     const visible = sections.flat();
@@ -322,6 +324,12 @@ export class JobReport extends AppComponent {
     toggles[expandedIndex + 1]?.focus();
     this.expandedPath = null;
   }
+}
+
+/** Compares by path segment, as the backend does. */
+function byPath(a: Difference, b: Difference): number {
+  const [left, right] = [a.path.replaceAll("/", "\0"), b.path.replaceAll("/", "\0")];
+  return left < right ? -1 : Number(left > right);
 }
 
 /** Splits a report's differences into runs that are each sorted by path, and belong to one subtree. */

@@ -52,7 +52,7 @@ export class RestoreChoices {
     return html`${
       buttons.length
         ? html`<fieldset class="choices review-bursts">
-            <legend>Restore to just before which changes? The first of an accident undoes the later ones too.</legend>
+            <legend>Restore to just before which changes? An earlier choice undoes the later ones too.</legend>
             ${buttons}
           </fieldset>`
         : nothing

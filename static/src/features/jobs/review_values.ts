@@ -95,7 +95,9 @@ export class ReviewValues extends AppComponent {
     if (!ok) return { error };
     const { old, new: next }: RowValues = value;
     const fromFile = next.source === "file" ? await this.readFile() : {};
-    return { old: toSide(old), new: { ...toSide(next), ...fromFile } };
+    // An extra znode keeps its value, which must not look removed.
+    const data = difference.status === "extra" ? (old.data ?? null) : (next.data ?? null);
+    return { old: toSide(old), new: { ...toSide({ ...next, data }), ...fromFile } };
   }
 
   private async readFile(): Promise<Partial<Side>> {
