@@ -481,6 +481,7 @@ async def test_openapi_document_lists_all_paths(anonymous: Browser) -> None:
         "/api/jobs",
         "/api/jobs/{id}",
         "/api/jobs/{id}/cancel",
+        "/api/jobs/{id}/values",
         "/api/jobs/delete",
         "/api/jobs/delete-filtered",
         "/api/jobs/upload",
