@@ -89,7 +89,10 @@ class ReportDiffs:
             if side["missing_reason"]:
                 lines.append(f"(The {name} value is not available: {side['missing_reason']}.)")
         old_data, new_data = (base64.b64decode(side["data"] or "") for side in (old, new))
-        if not (old["missing_reason"] or new["missing_reason"]) and (old_data != new_data or "data" in _details(row)):
+        is_comparable = not (old["missing_reason"] or new["missing_reason"])
+        if is_comparable and "data" in _details(row) and not (old_data or new_data):
+            lines.append("(One value is null, and the other is empty.)")
+        elif is_comparable and (old_data != new_data or "data" in _details(row)):
             lines += diff_values(self._api, old["path"], old_data, new_data).split("\n")
         if new["acl"] is not None and ("acl" in _details(row) or not old["exists"]):
             lines.append("@@ ACL @@")

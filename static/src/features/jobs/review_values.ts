@@ -96,8 +96,8 @@ export class ReviewValues extends AppComponent {
     const { old, new: next }: RowValues = value;
     const fromFile = next.source === "file" ? await this.readFile() : {};
     // An extra znode keeps its value, which must not look removed.
-    const data = difference.status === "extra" ? (old.data ?? null) : (next.data ?? null);
-    return { old: toSide(old), new: { ...toSide({ ...next, data }), ...fromFile } };
+    const kept = difference.status === "extra" ? { data: toSide(old).data } : {};
+    return { old: toSide(old), new: { ...toSide(next), ...fromFile, ...kept } };
   }
 
   private async readFile(): Promise<Partial<Side>> {
