@@ -142,6 +142,7 @@ VARIED_PARAMETERS = {
         "full_data",
         "limit",
         "scan",
+        "row",
     ),
 }
 
@@ -150,9 +151,12 @@ UNVARIED_PARAMETERS = {
     *("filter", "kind", "server", "session", "prefix", "problems", "show", "user", "action", "result", "table", "mode"),
     *("after", "before", "since", "until", "latest", "offset", "order", "reverse", "sort", "span", "hours"),
     *("acl", "allow_stale", "as", "data", "gaps", "ephemerals", "wait", "buckets"),
-    *("depth", "pattern", "syntax", "older_than_seconds", "min_children", "list_all"),
+    *("depth", "pattern", "syntax", "older_than_seconds", "min_children", "list_all", "inline_errors"),
+    "cluster",  # There is only one.
     "before_loss",  # It only chooses a value for `before`.
 }
+
+MAX_PROBED_ROWS = 12
 
 RECORDING_FILE = "/api/recording/file"
 
@@ -322,8 +326,11 @@ class Deployment:
         url = f"/api/applications/table?path={area.kafka}&table=topics&filter={area.marker('name')}&offset=1000"
         return int(self.user.send("GET", url)[1].get("matching", 0))
 
-    def probe(self, areas: Sequence[Area]) -> canary.Outputs:
-        """Send the POST requests for each area. A job's report is kept, so pass no area that is restricted later."""
+    def probe(self, areas: Sequence[Area], token: str) -> canary.Outputs:
+        """Send the POST requests for each area. A job's report is kept, so pass no area that is restricted later.
+
+        The values of a report's rows are read with ``token``.
+        """
         outputs: canary.Outputs = {}
         failed = self.select_required(set(build_probes("/")))
         for area in areas:
@@ -333,6 +340,10 @@ class Deployment:
                     url = f"/api/jobs/{response['job']['id']}"
                     wait_for("the job has ended", lambda: '"state": "running"' not in self.get(url))  # noqa: B023
                     response = self.user.get(url)
+                    rows = range(len(response["job"].get("report", {}).get("differences", ())[:MAX_PROBED_ROWS]))
+                    urls = {url: [f"{url}/values?row={row}" for row in rows]}
+                    values, _ = canary.read_endpoints(self.stack.origin, token, urls)
+                    response["values"] = b"".join(values.values()).decode()
                 if status in (200, 202):
                     failed.discard(endpoint)
                 outputs[f"{endpoint}?path={area.root}"] = json.dumps(response).encode()
@@ -346,7 +357,8 @@ class Deployment:
 
         The reads start at the root, at the open area, at the ``restricted`` ones and at those in ``also``.
         """
-        probed = await asyncio.to_thread(self.probe, [OPEN, *restricted])
+        token = self.admin_token if as_admin else self.token
+        probed = await asyncio.to_thread(self.probe, [OPEN, *restricted], token)
         roots = [*dict.fromkeys(area.root for area in (OPEN, *restricted, *also)), "/zookeeper/quota"]
         elections = [area.election for area in AREAS]
         sessions = [hex(client.client_id[0]) for client in self.clients.values()]
@@ -371,6 +383,7 @@ class Deployment:
             "full_data": ["true"],
             "scan": ["true"],
             "limit": [200],
+            "row": [0],
         }
         assert arguments.keys() | topic_arguments.keys() == VARIED_PARAMETERS
         urls = canary.list_urls(arguments)
@@ -390,7 +403,6 @@ class Deployment:
             *("/api/incidents", "/api/sessions/ended"),
         ):
             urls[endpoint].append(endpoint)
-        token = self.admin_token if as_admin else self.token
         outputs, failed = await asyncio.to_thread(canary.read_endpoints, self.stack.origin, token, urls)
         assert not self.select_required(failed)
         return probed | outputs | await canary.read_topics(self.user, topics)
@@ -512,7 +524,7 @@ async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
     for area in (OPEN, HIDDEN_LATER, REDACTED_LATER, PROTECTED_LATER, LEAVES_PROTECTED_LATER, PROTECTED_THEN_DELETED):
         assert_readable(area, outputs)
     assert_present(HIDDEN_LATER.marker("name"), outputs, "alerts", "/api/alerts", "/api/audit")
-    assert_present(OPEN.marker("value"), outputs, RECORDING_FILE)
+    assert_present(OPEN.marker("value"), outputs, RECORDING_FILE, "/api/jobs/copy", "/api/jobs/diff")
     without_data = {source: content for source, content in outputs.items() if source.endswith("&data=false")}
     assert_absent(OPEN.markers("value"), without_data)
     assert_present(OPEN.marker("label"), without_data, RECORDING_FILE)
