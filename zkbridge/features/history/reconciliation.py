@@ -131,13 +131,28 @@ WITH RECURSIVE deleted AS MATERIALIZED (
         WHERE NOT readable AND NOT is_new AND path(parent, name) IN (SELECT parent FROM comparison)
     ) ON starts_with(parent || '/', prefix)
     WHERE existed AND (is_new OR NOT is_present)
+), ends AS MATERIALIZED (
+    -- The deletion of an ancestor can belong to the other side of an interruption. Its successor is in the snapshot.
+    FROM deleted UNION ALL FROM (
+        SELECT NULL, id: md5_number(path(parent, name)), if(name = '', NULL, md5_number(parent)), (czxid, ctime)
+        FROM snapshot WHERE czxid > $watermark AND $since_ms > 0
+    ) ANTI JOIN deleted USING (id)
 ), bounded AS (
-    SELECT row_index, id, bound FROM deleted AS child ANTI JOIN deleted AS parent ON child.parent_id = parent.id
+    SELECT row_index, id, bound FROM ends AS child ANTI JOIN ends AS parent ON child.parent_id = parent.id
     UNION ALL
     SELECT child.row_index, child.id, least(child.bound, parent.bound)
-    FROM deleted AS child JOIN bounded AS parent ON child.parent_id = parent.id
+    FROM ends AS child JOIN bounded AS parent ON child.parent_id = parent.id
 )
-SELECT row_index, deleted_zxid: bound.zxid, deleted_ms: bound.time_ms FROM bounded
+SELECT row_index, deleted_zxid: bound.zxid, deleted_ms: bound.time_ms FROM bounded WHERE row_index IS NOT NULL
+"""
+
+# Orders the deletions from both sides of an interruption together, children first.
+_RENUMBER_DELETIONS = f"""
+UPDATE recent SET number = ordered.number FROM (
+    SELECT id: rowid, number: min(number) OVER () + row_number() OVER (ORDER BY strlen(parent) DESC) FROM recent
+    WHERE kind = 'deleted' AND zxid > $watermark AND since_ms = $since_ms
+        AND number BETWEEN {MIN_RECONCILED_NUMBER} AND {2 * MIN_RECONCILED_NUMBER - 1}
+) AS ordered WHERE recent.rowid = id
 """
 
 # Numbers the creations so that parents precede their children. It sorts no names or values, to save memory.
@@ -291,6 +306,8 @@ class Reconciler:
                 bounds = {"zxid": request.zxid, "since_ms": watermark_ms, "watermark": start_zxid}
                 values = {"time_ms": request.time_ms, "gap_end_zxid": gap_end_zxid, "first_index": first_index}
                 first_index += self._record_differences(bounds, values) + 1
+            if interruption_zxid:
+                self._database.execute(_RENUMBER_DELETIONS, {"watermark": watermark_zxid, "since_ms": watermark_ms})
             if not watermark_ms:  # The baseline has old times, but its retention period starts now.
                 self._database.execute("INSERT INTO progress VALUES (0, ?)", [request.time_ms])
             gap = Row(watermark_zxid, GAP_NUMBER, max(request.time_ms, watermark_ms), "gap", since_ms=watermark_ms)
@@ -307,7 +324,7 @@ class Reconciler:
         comparison = _CREATE_COMPARISON.format(existing=lifetimes.select_existing(bounds["watermark"]))
         database.execute(comparison, bounds | values)
         database.execute(_APPLY_BASELINE_BUDGET, {"budget_bytes": int(self._max_bytes * BASELINE_RATIO)})
-        database.execute(_CREATE_DELETIONS)
+        database.execute(_CREATE_DELETIONS, {name: bounds[name] for name in ("watermark", "since_ms")})
         for select_rows in _SELECT_RECONCILED_ROWS:
             database.execute(_INSERT_RECONCILED_ROWS.format(rows=select_rows), bounds)
         path_count = query_int(database, "SELECT count(*) FROM comparison")

@@ -5,9 +5,11 @@ from __future__ import annotations
 from contextlib import closing
 from pathlib import Path
 
+import pytest
+
 from tests.support.simulated_history import START_MS, SimulatedHistory
 from zkbridge.features.history.messages import ReadChanges, ReadSubtree, Reconcile, Row, SnapshotChunk
-from zkbridge.model.znode import Znode, pack
+from zkbridge.model.znode import Znode, name_of, pack, parent_of
 
 
 def test_root_is_the_latest_deletion_of_its_subtree(tmp_path: Path) -> None:
@@ -97,3 +99,19 @@ def test_znode_without_a_stat_is_not_older_than_the_gap(tmp_path: Path) -> None:
         history.flush()
         reconcile(history, dict.fromkeys(("/new", "/reused"), Znode(is_unreadable=True)), 20)
         assert [set(read_values(history, zxid)) for zxid in (3, 21)] == [set(), {"/new", "/reused"}]
+
+
+@pytest.mark.parametrize("written", ["/a", "/a/b"])
+def test_deletions_on_both_sides_of_an_interruption_are_in_order(tmp_path: Path, written: str) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        for path in ("/a", "/a/b", "/a/b/c"):
+            history.write("created", path, version=0)
+        history.flush()
+        history.store.writer.append([Row(7, 0, START_MS, "data", parent_of(written), name_of(written), version=1)], 0)
+        reconcile(history, {"/a": make_znode(12), "/a/b": make_znode(14)}, 20)
+        rows = history.store.reader.read(ReadChanges("/", recursive=True, after=(8, 0))).rows
+        assert [(row.kind, row.name, row.zxid) for row in rows] == [
+            *(("deleted", name, 12) for name in "cba"),
+            ("created", "a", 12),
+            ("created", "b", 14),
+        ]
