@@ -232,7 +232,7 @@ class Mirror:
         return self._source.current_as_of
 
     @property
-    def _uses_stream(self) -> bool:
+    def uses_stream(self) -> bool:
         return self._source is self._stream
 
     @property
@@ -315,7 +315,7 @@ class Mirror:
 
     def reread(self, paths: Iterable[str]) -> None:
         """Start reading znodes whose ACL may have changed, which no watch reports."""
-        if self.is_live and not self._uses_stream and (known := [path for path in paths if path in self._tree]):
+        if self.is_live and not self.uses_stream and (known := [path for path in paths if path in self._tree]):
             self.self_check.request(known, lambda: None)
             self._start_self_check()
 
@@ -360,7 +360,7 @@ class Mirror:
             session.set_error(self._data_loss)
             self._read_config()
         else:
-            if not self._uses_stream:
+            if not self.uses_stream:
                 self._prepare_walk()
             # Why there was no connection is no longer true, but only the new tree can show that no data was lost.
             if session.error is None or session.error.code not in DATA_LOSS_CODES:
@@ -398,13 +398,13 @@ class Mirror:
         self._read_config()
         if not session.read_only:  # A read-only server would reject the sync, and reply out of order.
             session.send(Sync(session.hosts.to_absolute("/")), self._on_sync_reply)
-        if not self._uses_stream:
+        if not self.uses_stream:
             self._start_walk()
 
     def event(self, event: WatchEvent) -> None:
         if event.path in ("", CONFIG_PATH):
             self._read_config()
-        if event.path and self._uses_stream:
+        if event.path and self.uses_stream:
             self._stream.on_event(event)
         elif event.path and (self.on_demand is None or self._walk is not None):
             event = self._unlisted.mask(event)
@@ -416,7 +416,7 @@ class Mirror:
     def on_disconnected(self, reason: str) -> None:
         if self._state is TreeState.LIVE:
             self._state = TreeState.STALE
-        if self._watches.gap_since is None and not self._uses_stream:
+        if self._watches.gap_since is None and not self.uses_stream:
             self._watches.gap_since = min(self._session.last_received_at, self.current_as_of)
         self._cancel_work()
         self._schedule_flush()  # Transactions from the stream can still be applied without a connection.
@@ -440,7 +440,7 @@ class Mirror:
 
     def on_transactions(self, items: Sequence[Transaction | TransactionGap]) -> None:
         is_continuous = self._stream.add(items)
-        if self._uses_stream and not is_continuous:
+        if self.uses_stream and not is_continuous:
             self._on_stream_lost()
         self._schedule_flush()
 
@@ -503,7 +503,7 @@ class Mirror:
         lag = self._stream.check_lag()
         if not self._session.connected:
             return
-        if not self._uses_stream:
+        if not self.uses_stream:
             if lag is StreamLag.NONE and self.is_settled:
                 self._try_switch_to_stream()
         elif lag is StreamLag.EXCESSIVE:
@@ -553,7 +553,7 @@ class Mirror:
 
     def _switch_to_watches(self) -> None:
         """Make watches the active source. The caller must start a walk, because events were ignored in stream mode."""
-        if self._uses_stream:
+        if self.uses_stream:
             self._watches.gap_since = self._stream.current_as_of
             self._stream.forget_applied()
             self._source = self._watches
@@ -577,7 +577,7 @@ class Mirror:
 
     def _flush(self) -> None:
         self._flush_handle = None
-        if self._uses_stream:
+        if self.uses_stream:
             self._flush_transactions()
         elif self.is_live and not self._is_reading:
             self._flush_events()
@@ -767,7 +767,7 @@ class Mirror:
         _call_all(batch.callbacks)
         self._enforce_memory_limit()
         has_just_received_reply = bool(batch.paths or batch.paths_to_list)
-        if self.is_live and not self._uses_stream and has_just_received_reply:
+        if self.is_live and not self.uses_stream and has_just_received_reply:
             self._try_switch_to_stream()
         # Give priority to queued events, because repeated self-check requests could otherwise starve them.
         if not (batch.is_self_check and self._watches.has_queued_changes):
@@ -895,7 +895,7 @@ class Mirror:
             has_published=self._state is not TreeState.EMPTY,
             zxid=self._tree.zxid,
             znodes_read=walk.read_count if walk is not None and self.on_demand is None else 0,
-            uses_transaction_stream=self._uses_stream,
+            uses_transaction_stream=self.uses_stream,
             now=now,
         )
         if status != self._status:

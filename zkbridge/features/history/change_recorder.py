@@ -287,7 +287,7 @@ class ChangeRecorder:
                 self._stored_end_zxid = 0
         elif (
             not self._mirror.is_live
-            or (self._row_source is RowSource.STREAM and self._coverage.last_zxid < gap.until_zxid)
+            or (self._mirror.uses_stream and self._coverage.last_zxid < gap.until_zxid)
             or self._coverage.is_behind
             or max(self._reconciled_zxid, self._estimated_zxid) > gap.until_zxid
         ):

@@ -47,7 +47,8 @@ _SELECT_UNREADABLE_PATHS = (
     "SELECT DISTINCT path(parent, name) FROM changes WHERE NOT readable AND path_hash IN ({hashes})"
 )
 
-# Selects the `_Lifetime` of the last write or deletion at or before each position.
+# Selects the `_Lifetime` of the last write or deletion at or before each position. A creation starts a new one, even if
+# a gap has concealed the deletion before it.
 _SELECT_LIFETIMES = """
 SELECT wanted.path, wanted.key, created, deleted, writes.key, overwritten
 FROM (SELECT unnest($paths::VARCHAR[]) AS path, unnest($keys::HUGEINT[]) AS key) AS wanted ASOF JOIN (
@@ -56,7 +57,7 @@ FROM (SELECT unnest($paths::VARCHAR[]) AS path, unnest($keys::HUGEINT[]) AS key)
     FROM (
         SELECT path(parent, name) AS path, sort_key(zxid, number) AS key, kind,
             coalesce(lead(sort_key(zxid, number)) OVER by_path, $end) AS overwritten,
-            sum((kind = 'deleted')::INTEGER) OVER by_path - (kind = 'deleted')::INTEGER AS earlier_znodes
+            sum((kind <> 'data')::INTEGER) OVER by_path - (kind = 'deleted')::INTEGER AS earlier_znodes
         FROM changes WHERE kind NOT IN ('acl', 'gap') AND path_hash IN (SELECT hash_path(unnest($paths::VARCHAR[])))
         WINDOW by_path AS (PARTITION BY parent, name ORDER BY zxid, number)
     ) WINDOW znode AS (PARTITION BY path, earlier_znodes)

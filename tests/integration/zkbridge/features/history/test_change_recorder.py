@@ -52,6 +52,7 @@ class Harness:
         names = {"0x7": "gaia"}
         self.is_streaming = False
         self.is_live = True
+        self.uses_stream = False
         self.complete_zxid = 0
         self.recorder = ChangeRecorder(
             config,
@@ -472,4 +473,17 @@ async def test_private_znode_that_is_deleted_before_the_reconciliation_still_hid
     await until(lambda: harness.is_complete() and harness.recorder._pending_metadata is None)
     page = await VisibleHistory(harness.recorder.queries, harness.tree).read(ReadChanges("/", True, kind="deleted"))
     assert [row.name for row in page.rows] == ["private"]
+    await harness.stop()
+
+
+async def test_skipped_transactions_are_a_gap_if_the_mirror_ignored_the_watches(tmp_path: Path) -> None:
+    harness = Harness(tmp_path)
+    harness.is_streaming = harness.uses_stream = True
+    harness.recorder.on_transactions([TransactionGap(0, 1)], "", lambda acl: True)
+    await until(harness.is_complete)
+    harness.is_streaming = False
+    harness.recorder.on_changes([Change(1, 5.0, "children", "/", "0x1")])
+    harness.is_streaming = True
+    harness.recorder.on_transactions([TransactionGap(1, 9)], "", lambda acl: True)
+    assert harness.recorder.has_gap
     await harness.stop()
