@@ -120,6 +120,11 @@ class Tree:
         """The paths that the session is not allowed to read."""
         return self._unreadable
 
+    @property
+    def reloading(self) -> Collection[str]:
+        """The znodes that still lack children, because they or an ancestor have just become readable."""
+        return self._reloading
+
     def is_unreadable_at_or_above(self, path: str) -> bool:
         """Return whether the znode is unreadable, or may be missing from the tree only because an ancestor is.
 

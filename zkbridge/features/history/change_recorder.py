@@ -305,8 +305,9 @@ class ChangeRecorder:
         if self._state is RecordingState.COMPLETE:
             self._gap_acls = {}
         for write in transaction.writes:
-            state = self._gap_acls.pop(write.path, None) if write.kind in ("acl", "deleted") else None
-            if state is not None and not can_read(state.acl):
+            state = self._gap_acls.pop(write.path, None) if write.kind != "data" else None
+            # The leader's snapshot is fuzzy, so it can include a znode that was created after the gap.
+            if state is not None and write.kind != "created" and not can_read(state.acl):
                 path = write.path[len(chroot) :] or "/"
                 position = self._coverage.after_zxid, self._take_late_number()
                 row = Row(*position, int(transaction.at), "acl", parent_of(path), name_of(path))
@@ -358,7 +359,7 @@ class ChangeRecorder:
             if self._is_data_loss_accepted and parse_hex(gap.gap_end_zxid) < parse_hex(gap.zxid):
                 self._on_restore(parse_hex(gap.zxid))
             elif parse_hex(gap.zxid) < self._coverage.after_zxid:  # The stream has missed the start of the gap too.
-                self._mark_rows_lost()
+                self._begin_gap_without_replay()
             elif not is_streaming:
                 # Reconcile with the tree, because the mirror's change log may be too small to hold every missed change.
                 self._begin_gap()
@@ -457,10 +458,14 @@ class ChangeRecorder:
             self._send(max(self._complete_until_ms, self._buffer.rows[-1].time_ms), resume_state=None)
         self._state = RecordingState.HAS_GAP
 
-    def _mark_rows_lost(self) -> None:
-        """Schedule a reconciliation to make up for lost rows. The stream will not deliver them again."""
+    def _begin_gap_without_replay(self) -> None:
+        """Begin a gap that only a reconciliation can end, because the stream will not deliver its changes."""
         self._begin_gap()
         self._coverage.since_ms = int(self._clock())
+
+    def _mark_rows_lost(self) -> None:
+        """Extend the gap to the stream's last transaction."""
+        self._begin_gap_without_replay()
         self._coverage.lost_zxid = self._coverage.last_zxid
 
     def _discard_rows(self) -> None:
@@ -712,6 +717,7 @@ class ChangeRecorder:
                 self._is_data_loss_accepted = False
             # Metadata can be filled in only after reconciliation has recorded the znodes that the metadata describes.
             if self._pending_metadata is not None and self._state is not RecordingState.HAS_GAP:
+                self.flush()  # The later changes show which parts of the metadata cannot be trusted.
                 metadata = self._pending_metadata
                 self._pending_metadata = None
                 await self._process.request(metadata)
@@ -734,14 +740,14 @@ class ChangeRecorder:
         gap_end_zxid = min(zxid, max(coverage.after_zxid, coverage.lost_zxid)) if self._is_streaming else zxid
         request = Reconcile(zxid, self._observed_until_ms, gap_end_zxid)
         self._reconciled_zxid = self._applied_zxid = request.zxid
-        await send_snapshot(self._process, self._tree, self._hidden)
+        unlisted = await send_snapshot(self._process, self._tree, self._hidden)
         # The snapshot can include a write whose watch event is still queued. Send the row for that event first, so that
         # the history process does not record the write twice.
         await self.wait_until_settled()
         self.flush()
         if self._state is RecordingState.COMPLETE:  # The stream has reconnected, and replays what was missing.
             return
-        response = self._process.send(request)
+        response = self._process.send(msgspec.structs.replace(request, unlisted=unlisted))
         self.note_missing_acl((0, 0))
         # Mark the history as complete without waiting for the response. This is safe, because the history process
         # handles requests in order. If the bridge waited and were killed in the meantime, the rows sent during the wait

@@ -167,12 +167,14 @@ class Reconcile(msgspec.Struct, frozen=True, tag=True):
     """Record the differences between the history and the staged snapshot.
 
     ``zxid`` and ``time_ms`` describe the tree when the first `SnapshotChunk` was sent. Every change after
-    ``gap_end_zxid``, which defaults to ``zxid``, has been appended.
+    ``gap_end_zxid``, which defaults to ``zxid``, has been appended. The snapshot may lack descendants of the znodes in
+    ``unlisted``, as it does those of unreadable ones.
     """
 
     zxid: int
     time_ms: int
     gap_end_zxid: int | None = None
+    unlisted: frozenset[Path] = frozenset()
 
 
 class AddCounters(msgspec.Struct, frozen=True, tag=True):

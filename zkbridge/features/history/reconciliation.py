@@ -6,7 +6,7 @@ fetches values that were left out (see `zkbridge.features.history.backfill`).
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 
 import msgspec
 
@@ -36,6 +36,7 @@ from zkbridge.features.history.messages import (
 from zkbridge.features.history.rows import is_recordable
 from zkbridge.features.history.values import MAX_INLINE_BYTES
 from zkbridge.model.znode import displayed_kind, name_of, parent_of, unpack
+from zkbridge.protocol.base import Path
 from zkbridge.protocol.editing import OPEN_ACL
 from zkbridge.protocol.znodes import MissingValue
 
@@ -56,7 +57,7 @@ _INSERT_SNAPSHOT = f"INSERT INTO snapshot {select_from_json(SNAPSHOT_COLUMNS)}"
 _CREATE_COMPARISON = f"""
 CREATE TEMP TABLE comparison AS
 WITH last AS (
-    SELECT parent, name, max(zxid) AS latest_zxid, max(zxid) FILTER (zxid <= $watermark) AS old_zxid,
+    SELECT parent, name, max(zxid) FILTER (zxid <= $watermark) AS old_zxid,
         arg_max(version, sort_key(zxid, number))
             FILTER (kind IN ('created', 'data') AND zxid <= $watermark) AS version,
         arg_max(if(is_exact, zxid, 0), sort_key(zxid, number))
@@ -65,7 +66,8 @@ WITH last AS (
             false) AS existed,
         arg_max(readable, sort_key(zxid, number)) FILTER (readable IS NOT NULL) AS readable,
         arg_max({ACL_VERSION}, sort_key(zxid, number)) FILTER (kind IN ('created', 'acl')) AS aversion,
-        max(zxid) FILTER (kind IN ('created', 'acl')) AS acl_zxid
+        max(zxid) FILTER (kind IN ('created', 'acl')) AS acl_zxid,
+        max(zxid) FILTER (kind IN ('created', 'acl') OR readable IS NOT NULL) AS access_zxid
     FROM changes
     WHERE kind <> 'gap' AND path_hash IN ({{existing}} UNION ALL SELECT hash_path(path(parent, name)) FROM snapshot)
     GROUP BY parent, name
@@ -91,20 +93,22 @@ SELECT parent, name, czxid, ctime, session, znode_kind, snapshot.readable, last.
         AS is_undeleted,
     coalesce(snapshot.readable AND snapshot.mzxid < exact_mzxid AND exact_mzxid < $zxid, false) AS is_reverted,
     next.kind IS NULL AS is_current,
-    if(is_current, mzxid, next.zxid - 1) AS mzxid,
+    least($gap_end_zxid, next.zxid - 1) AS gap_end_zxid,
+    if(is_current, mzxid, if(czxid < gap_end_zxid, gap_end_zxid, next.zxid - 1)) AS mzxid,
     if(is_current, mtime, next.time_ms) AS mtime,
     if(is_current, snapshot.version, next.version) AS version,
     if(is_current, data, NULL) AS data,
     if(is_current, missing, 'overwritten') AS missing,
     if(is_current, size, -1) AS size,
     if(snapshot.readable, snapshot.aversion, -1) AS aversion,
-    -- /zookeeper/config really has the ACL version -1, which a row cannot tell from an implied one.
-    coalesce(if(snapshot.readable, acl_zxid, latest_zxid) <= $gap_end_zxid
-        AND last.aversion NOT IN (-1, snapshot.aversion) AND snapshot.aversion <> -1, false)
-        OR (latest_zxid <= $zxid AND coalesce(last.readable, true) <> snapshot.readable) AS acl_changed,
+    -- Rows after the gap take precedence. The snapshot can be older, or count a znode as unreadable until it is reread.
+    coalesce(if(snapshot.readable, acl_zxid, access_zxid), 0) <= $gap_end_zxid AND (
+        coalesce(last.readable OR NOT last.existed, true) <> snapshot.readable
+        -- /zookeeper/config really has the ACL version -1, which a row cannot tell from an implied one.
+        OR coalesce(last.existed AND last.aversion NOT IN (-1, snapshot.aversion) AND snapshot.aversion <> -1, false)
+    ) AS acl_changed,
     row_number() OVER () + $first_index AS row_index,
-    least($gap_end_zxid, next.zxid - 1) AS gap_end_zxid,
-    $zxid AS snapshot_zxid, $time_ms AS snapshot_ms, $since_ms AS gap_start_ms
+    $gap_end_zxid AS acl_change_zxid, $zxid AS snapshot_zxid, $time_ms AS snapshot_ms, $since_ms AS gap_start_ms
 FROM snapshot FULL JOIN last USING (parent, name) LEFT JOIN next USING (parent, name)
 WHERE next.kind IS NULL OR next.kind = 'created' OR (next.kind = 'data' AND czxid < next.zxid)
 """
@@ -119,8 +123,8 @@ UPDATE comparison SET data = NULL, missing = 'over-budget' WHERE row_index IN (
 )
 """
 
-# Lists the znodes that were deleted, including those that were then created again. Those under an unreadable znode may
-# still exist. Each was gone by the end of the gap, or by the time at which it or an ancestor was created again.
+# Lists the znodes that were deleted, including those that were then created again. Those under an unreadable or
+# unlisted znode may still exist. Each was gone by the end of the gap, or when it or an ancestor was created again.
 _CREATE_DELETIONS = """
 CREATE TEMP TABLE deletions AS
 WITH RECURSIVE deleted AS MATERIALIZED (
@@ -128,7 +132,8 @@ WITH RECURSIVE deleted AS MATERIALIZED (
         bound: if(is_present, (czxid, ctime), (gap_end_zxid, snapshot_ms))::STRUCT(zxid BIGINT, time_ms BIGINT)
     FROM comparison ANTI JOIN (
         SELECT rtrim(path(parent, name), '/') || '/' AS prefix FROM comparison
-        WHERE NOT readable AND NOT is_new AND path(parent, name) IN (SELECT parent FROM comparison)
+        WHERE (NOT readable OR path(parent, name) IN (SELECT unnest($unlisted::VARCHAR[]))) AND NOT is_new
+            AND path(parent, name) IN (SELECT parent FROM comparison)
     ) ON starts_with(parent || '/', prefix)
     WHERE existed AND (is_new OR NOT is_present)
 ), ends AS MATERIALIZED (
@@ -191,9 +196,9 @@ _SELECT_RECONCILED_ROWS = (
         version: greatest(version, 0), session, znode_kind, parent, name, readable, data, missing, size, aversion
         FROM comparison JOIN {_CREATION_NUMBERS} USING (row_index) WHERE is_undeleted""",
     # Znodes whose ACL changed, and unreadable ones whose czxid the servers do not reveal.
-    f"""SELECT kind: 'acl', zxid: snapshot_zxid, number: {4 * MIN_RECONCILED_NUMBER} + row_index, time_ms: snapshot_ms,
-        since_ms: gap_start_ms, is_exact: false, parent, name, readable, aversion
-        FROM comparison WHERE is_present AND NOT is_new AND if(existed, acl_changed, NOT readable)""",
+    f"""SELECT kind: 'acl', zxid: acl_change_zxid, number: {4 * MIN_RECONCILED_NUMBER} + row_index,
+        time_ms: snapshot_ms, since_ms: gap_start_ms, is_exact: false, parent, name, readable, aversion
+        FROM comparison WHERE is_present AND NOT is_new AND acl_changed""",
 )
 
 # An ensemble that has lost data can reuse recorded zxids during a gap. Such changes are placed after the gap, because
@@ -215,7 +220,8 @@ WHERE cversion <> 0 OR aversion <> 0 OR name = ''
 """
 
 # Lists the znodes whose creation was recorded without an ACL or a kind, or whose ACL has changed unnoticed. One that
-# was deleted since may be absent from the metadata because it was already gone, and must not be taken for open.
+# was deleted since may be absent from the metadata because it was already gone, and must not be taken for open. If it
+# was also created again, the metadata may describe its successor, because ZooKeeper's snapshots are fuzzy.
 _CREATE_MISSING_METADATA = f"""
 CREATE OR REPLACE TEMP TABLE missing_metadata AS
 SELECT path_hash, parent, name, creation.zxid AS zxid, creation.number AS number,
@@ -233,6 +239,7 @@ FROM (
 ) LEFT JOIN metadata USING (parent, name)
 WHERE kind <> 'deleted' AND (needs_acl OR '' IN (creation.acl, creation.znode_kind)) AND (metadata.acl IS NOT NULL
     OR path_hash NOT IN (SELECT path_hash FROM changes WHERE zxid > $zxid AND kind = 'deleted'))
+    AND path_hash NOT IN (SELECT path_hash FROM changes WHERE zxid > $zxid AND kind = 'created')
 """
 
 
@@ -305,7 +312,7 @@ class Reconciler:
             for start_zxid in (watermark_zxid, *filter(None, [interruption_zxid])):
                 bounds = {"zxid": request.zxid, "since_ms": watermark_ms, "watermark": start_zxid}
                 values = {"time_ms": request.time_ms, "gap_end_zxid": gap_end_zxid, "first_index": first_index}
-                first_index += self._record_differences(bounds, values) + 1
+                first_index += self._record_differences(bounds, values, request.unlisted) + 1
             if interruption_zxid:
                 self._database.execute(_RENUMBER_DELETIONS, {"watermark": watermark_zxid, "since_ms": watermark_ms})
             if not watermark_ms:  # The baseline has old times, but its retention period starts now.
@@ -318,13 +325,16 @@ class Reconciler:
             self._tables.advance_watermark(max(request.zxid, last_zxid), request.time_ms)
         self._clear_snapshot()
 
-    def _record_differences(self, bounds: dict[str, int], values: dict[str, int]) -> int:
+    def _record_differences(self, bounds: dict[str, int], values: dict[str, int], unlisted: Collection[Path]) -> int:
         """Compare the snapshot with the history up to ``bounds["watermark"]``. Return the number of paths."""
         database = self._database
         comparison = _CREATE_COMPARISON.format(existing=lifetimes.select_existing(bounds["watermark"]))
         database.execute(comparison, bounds | values)
         database.execute(_APPLY_BASELINE_BUDGET, {"budget_bytes": int(self._max_bytes * BASELINE_RATIO)})
-        database.execute(_CREATE_DELETIONS, {name: bounds[name] for name in ("watermark", "since_ms")})
+        database.execute(
+            _CREATE_DELETIONS,
+            {"watermark": bounds["watermark"], "since_ms": bounds["since_ms"], "unlisted": [*unlisted]},
+        )
         for select_rows in _SELECT_RECONCILED_ROWS:
             database.execute(_INSERT_RECONCILED_ROWS.format(rows=select_rows), bounds)
         path_count = query_int(database, "SELECT count(*) FROM comparison")

@@ -10,17 +10,32 @@ from zkbridge.features.history.rows import is_recordable
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import PackedZnode, join, pack, unpack
+from zkbridge.protocol.base import Path
 
 MAX_CHUNK_ZNODES = 2_000
 MAX_CHUNK_BYTES = 1_000_000
 
 
-async def send_snapshot(process: ProcessClient, tree: Tree, hidden: PathFilter) -> None:
+async def send_snapshot(process: ProcessClient, tree: Tree, hidden: PathFilter) -> frozenset[Path]:
+    """Send the tree, which can change between two chunks.
+
+    Returns:
+        The znodes that were not sent as unreadable, but whose children may be missing because their ACL has changed.
+    """
+    unlisted = {*tree.unreadable, *tree.reloading}
     root = tree.get("/")
     chunk: dict[str, PackedZnode] = {"/": pack(root)} if root is not None else {}
     chunk_bytes = 0
     is_first = True
+
+    async def send_chunk() -> None:
+        request = _build_chunk(tree, hidden, chunk, is_first=is_first)
+        unlisted.difference_update(request.unreadable)
+        await process.request(request)
+
     for parent in tree.parents():
+        if tree.is_unreadable_at_or_above(parent):
+            unlisted.add(parent)
         prefix = join(parent, "")
         for name, packed in list(tree.children(parent).items()):
             path = prefix + name
@@ -29,11 +44,12 @@ async def send_snapshot(process: ProcessClient, tree: Tree, hidden: PathFilter) 
             chunk[path] = packed
             chunk_bytes += len(path) + len(packed)
             if len(chunk) >= MAX_CHUNK_ZNODES or chunk_bytes > MAX_CHUNK_BYTES:
-                await process.request(_build_chunk(tree, hidden, chunk, is_first=is_first))
+                await send_chunk()
                 chunk = {}
                 chunk_bytes = 0
                 is_first = False
-    await process.request(_build_chunk(tree, hidden, chunk, is_first=is_first))
+    await send_chunk()
+    return frozenset(filter(is_recordable, unlisted))
 
 
 def _build_chunk(tree: Tree, hidden: PathFilter, chunk: dict[str, PackedZnode], *, is_first: bool) -> SnapshotChunk:

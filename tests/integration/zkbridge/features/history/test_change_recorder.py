@@ -32,7 +32,7 @@ from zkbridge.model.hidden import PathFilter
 from zkbridge.model.transactions import AclState, Transaction, TransactionGap, Write
 from zkbridge.model.znode import TTL_OWNER, Znode, pack
 from zkbridge.protocol.base import ErrorInfo
-from zkbridge.protocol.editing import AclEntry
+from zkbridge.protocol.editing import UNKNOWN_ACL, AclEntry
 from zkbridge.protocol.znodes import Change
 from zkbridge.storage.config import HistoryConfig
 from zkbridge.storage.directory import StorageError
@@ -486,4 +486,25 @@ async def test_skipped_transactions_are_a_gap_if_the_mirror_ignored_the_watches(
     harness.is_streaming = True
     harness.recorder.on_transactions([TransactionGap(1, 9)], "", lambda acl: True)
     assert harness.recorder.has_gap
+    await harness.stop()
+
+
+async def test_gap_ends_where_the_stream_resumes_although_the_mirror_reports_it_later(tmp_path: Path) -> None:
+    harness = Harness(tmp_path)
+    harness.is_streaming = harness.uses_stream = True
+    harness.recorder.on_transactions([TransactionGap(0, 1)], "", lambda acl: True)
+    await until(lambda: harness.is_complete() and harness.recorder.reconciled.is_set())
+    # The leader's snapshot has a znode from after the gap, and could not resolve its ACL.
+    gap = TransactionGap(1, 5, custom_acls={"/b": AclState(UNKNOWN_ACL, 0)})
+    later = [Transaction(7, 5.0, 7, (Write("created", "/b"),)), Transaction(9, 5.0, 7, (Write("deleted", "/b"),))]
+    harness.recorder.on_transactions([gap, *later], "", lambda acl: False)
+    harness.tree.apply({"/a": None}, 9)
+    harness.recorder.on_changes([Change(1, 5.0, "gap", "/", "0x1", gap_end_zxid="0x9")])
+    await until(lambda: harness.is_complete() and harness.recorder._pending_metadata is None)
+    rows = (await harness.recorder.queries.read(ReadChanges("/", recursive=True, after=(2, 0)))).rows
+    assert [(row.zxid, row.kind, row.name) for row in rows] == [
+        (5, "deleted", "a"),
+        (7, "created", "b"),
+        (9, "deleted", "b"),
+    ]
     await harness.stop()

@@ -176,8 +176,8 @@ def test_reconcile_does_not_double_count_observed_writes(store: ChangeStore) -> 
         (1, "created", 0, 1, True),
         (2, "data", 1, 1, True),
         (2, "gap", -1, 1, True),
+        (6, "data", 4, 3, False),
         (7, "created", 0, 1, True),
-        (8, "data", 4, 3, False),
         (9, "data", 6, 2, True),
     ]
 

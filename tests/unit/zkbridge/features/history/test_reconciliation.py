@@ -2,13 +2,22 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from contextlib import closing
 from pathlib import Path
 
 import pytest
 
 from tests.support.simulated_history import START_MS, SimulatedHistory
-from zkbridge.features.history.messages import ReadChanges, ReadSubtree, Reconcile, Row, SnapshotChunk
+from zkbridge.features.history.messages import (
+    FillMetadata,
+    ReadChanges,
+    ReadSubtree,
+    Reconcile,
+    Row,
+    SnapshotChunk,
+    ZnodeMetadata,
+)
 from zkbridge.model.znode import Znode, name_of, pack, parent_of
 
 
@@ -32,11 +41,17 @@ def test_negative_acl_version_is_not_a_change(tmp_path: Path) -> None:
         assert {row.kind for row in history.store.reader.read(ReadChanges("/config")).rows} - {"gap"} == {"created"}
 
 
-def reconcile(history: SimulatedHistory, znodes: dict[str, Znode], zxid: int, gap_end_zxid: int | None = None) -> None:
+def reconcile(
+    history: SimulatedHistory,
+    znodes: dict[str, Znode],
+    zxid: int,
+    gap_end_zxid: int | None = None,
+    unlisted: Iterable[str] = (),
+) -> None:
     unreadable = frozenset(path for path, znode in znodes.items() if znode.is_unreadable)
     chunk = SnapshotChunk({path: pack(znode) for path, znode in znodes.items()}, unreadable, is_first=True)
     history.store.reconciler.stage_snapshot(chunk)
-    history.store.reconciler.reconcile(Reconcile(zxid, history.now_ms + 10, gap_end_zxid))
+    history.store.reconciler.reconcile(Reconcile(zxid, history.now_ms + 10, gap_end_zxid, frozenset(unlisted)))
 
 
 def make_znode(czxid: int, mzxid: int = 0, version: int = 0) -> Znode:
@@ -115,3 +130,48 @@ def test_deletions_on_both_sides_of_an_interruption_are_in_order(tmp_path: Path,
             ("created", "a", 12),
             ("created", "b", 14),
         ]
+
+
+def test_children_of_a_znode_that_is_being_reloaded_are_not_deleted(tmp_path: Path) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        for path in ("/listed", "/listed/child", "/reloading", "/reloading/child"):
+            history.write("created", path, version=0)
+        history.flush()
+        reconcile(history, {"/listed": make_znode(1), "/reloading": make_znode(3)}, 20, unlisted=["/reloading"])
+        assert set(read_values(history, 21)) == {"/listed", "/reloading", "/reloading/child"}
+
+
+@pytest.mark.parametrize(
+    "mirrored",
+    [Znode(is_unreadable=True), Znode(1, 1, aversion=2, is_unreadable=True), Znode(1, 1, aversion=1)],
+    ids=["without-stat", "unconfirmed", "stale"],
+)
+def test_acl_from_the_stream_takes_precedence_over_the_snapshot(tmp_path: Path, mirrored: Znode) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        if mirrored.czxid:
+            history.write("created", "/a", version=0, readable=True, acl="[]")
+        history.write("created", "/other")
+        history.flush()
+        history.store.writer.append([Row(8, 0, START_MS, "acl", "/", "a", version=2, readable=True, acl="[]")], 0)
+        reconcile(history, {"/a": mirrored}, 20, gap_end_zxid=5)
+        last = history.store.reader.read(ReadChanges("/a", kind="acl", latest=True, limit=1)).rows[0]
+        assert (last.zxid, last.readable) == (8, True)
+
+
+def test_overwritten_value_from_a_gap_ends_with_the_gap(tmp_path: Path) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        history.write("created", "/a", b"1", version=0)
+        history.flush()
+        history.store.writer.append([Row(9, 0, START_MS, "data", "/", "a", version=2, data=b"9")], 0)
+        reconcile(history, {"/a": make_znode(1, 9, version=2)}, 20, gap_end_zxid=5)
+        assert [read_values(history, zxid) for zxid in (7, 21)] == [{"/a": None}, {"/a": b"9"}]
+
+
+def test_znode_does_not_get_the_acl_of_its_successor_from_a_fuzzy_snapshot(tmp_path: Path) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        history.write("created", "/a")
+        history.write("deleted", "/a")
+        history.write("created", "/a", acl='["new"]')
+        history.flush()
+        history.store.reconciler.fill_metadata(FillMetadata(1, START_MS, {"/a": ZnodeMetadata('["new"]', 0, "", 0)}))
+        assert [znode.acl for znode in history.store.reader.read_subtree(ReadSubtree("/a", (2, 0))).znodes] == [""]
