@@ -108,7 +108,10 @@ class ValueRecorder:
     def _on_differences(self, differences: Sequence[Difference] | None) -> None:
         for difference in differences or ():
             old, new = difference.old, difference.new
-            if old is not None and old.is_unreadable and (new is None or not new.is_unreadable):
+            if old is None or (new is not None and new.is_unreadable):
+                continue
+            # Between two reads, an ACL can have concealed a write, and have been relaxed again.
+            if old.is_unreadable or (new is not None and old.aversion != new.aversion and old.mzxid != new.mzxid):
                 self.note_revealed(difference.path)
 
     async def run(self) -> None:

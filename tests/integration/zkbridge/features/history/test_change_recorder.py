@@ -508,3 +508,14 @@ async def test_gap_ends_where_the_stream_resumes_although_the_mirror_reports_it_
         (9, "deleted", "b"),
     ]
     await harness.stop()
+
+
+async def test_write_between_two_acl_changes_is_found_although_no_read_was_denied(tmp_path: Path) -> None:
+    harness = Harness(tmp_path)
+    await until(lambda: harness.is_complete() and harness.recorder._values._unreadable_cursor is None)
+    harness.tree.apply({"/a": Znode(1, 3, ctime=1, mtime=5, version=1, aversion=2, data_length=3, data=b"new")}, 4)
+    harness.recorder.on_changes([Change(1, 5.0, "acl", "/a", "0x4", is_zxid_exact=False, has_event=False)])
+    async with asyncio.timeout(TIMEOUT_SECONDS):
+        while ("a", b"new", "") not in await harness.read_changes():
+            pass
+    await harness.stop()
