@@ -74,6 +74,7 @@ class HistoryRace:
         self._followed: list[PastChange] = []
         self._acl_owners: dict[str, tuple[str, int]] = {}
         self._bridge: EmbeddedBridge
+        self._follower: asyncio.Task[None]
 
     async def aclose(self) -> None:
         await self._bridges.aclose()
@@ -82,7 +83,7 @@ class HistoryRace:
         """Let the clients race, with reconnections and restarts in the middle of some rounds."""
         with contextlib.closing(RacingClients(self._ensemble, self._seed)) as clients:
             self._acl_owners = clients.acl_owners
-            await self._start()
+            await self._restart()
             await self._pause(clients)
             faults = [self._reconnect, self._restart, *[self._reconnect_learner] * self._has_learner]
             for number in range(1, round_count):
@@ -98,6 +99,7 @@ class HistoryRace:
 
     async def check_every_stage(self) -> None:
         """Check the history as it was recorded, after a restart and a compaction, and after an eviction."""
+        self._follower.cancel()  # Its polling would take most of the history process's time.
         await self._check_changes()
         await self._check_pauses("recorded", self.pauses)
         async with self._stopped() as history:
@@ -119,12 +121,12 @@ class HistoryRace:
         self._bridge = await self._bridges.enter_async_context(
             running_bridge(self._ensemble.hosts, history=history, learner="plain" if self._has_learner else "")
         )
-        follower = asyncio.create_task(self._follow())
-        self._bridges.callback(follower.cancel)
 
     async def _restart(self) -> None:
         await self._bridges.aclose()
         await self._start()
+        self._follower = asyncio.create_task(self._follow())
+        self._bridges.callback(self._follower.cancel)
 
     async def _reconnect(self) -> None:
         self._bridge.services.connection.session.drop_connection("the test dropped it")
