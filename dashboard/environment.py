@@ -305,8 +305,9 @@ def _configure_sqlite(path: Path) -> dict[str, Any]:
             "timeout": 10,
             # Take the write lock up front: upgrading a read lock fails immediately, regardless of the timeout.
             "transaction_mode": "IMMEDIATE",
-            # In WAL mode, readers do not wait for the writer.
-            "init_command": "PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; PRAGMA foreign_keys=ON;",
+            # In WAL mode, readers do not wait for the writer. Below FULL, which is not the default of every build of
+            # SQLite, a power cut can undo a revocation, or lose the audit entry of a completed action.
+            "init_command": "PRAGMA journal_mode=WAL; PRAGMA synchronous=FULL; PRAGMA foreign_keys=ON;",
         },
     }
 

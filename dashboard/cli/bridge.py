@@ -12,8 +12,8 @@ import msgspec
 
 from dashboard.cli import clusters, flags, startup, state
 from dashboard.configuration import Role, load_clusters, resolve_redis_url
-from dashboard.core import state_dir
 from dashboard.paths import get_selected_state_dir
+from zkbridge import files
 from zkbridge.bridge import Bridge, BridgeConfig, Extension
 from zkbridge.common.clusters import Cluster, get_variable_name
 from zkbridge.features.notifications.notifier import NotificationConfig
@@ -85,7 +85,7 @@ def bridge(
     # With this --data-dir, 1.0.0rc4 stored the history in the default place.
     is_default = not history_root or Path(history_root).absolute() == configuration.home / "history"
     if is_default and not get_selected_state_dir(environ):
-        state_dir.create(configuration.state_dir)
+        files.make_directory(configuration.state_dir)
         history_root = str(state.get_history_root(configuration.state_dir))
     kind = owner or ("named-run" if cluster and not configuration.file else state.get_kind(environ))
     configured = configuration.clusters

@@ -1,7 +1,6 @@
 """Run and review background jobs, and the commands ``zooscope jobs``, ``diff``, ``cp`` and ``mv``."""
 
 import json
-import os
 import posixpath
 import signal
 import sys
@@ -36,6 +35,7 @@ from dashboard.cli.output import (
 from dashboard.cli.report_diffs import ReportDiffs
 from dashboard.cli.reporting import EXIT_PROBLEMS, Progress, escape
 from dashboard.core.ages import format_age
+from zkbridge import files
 from zkbridge.model.text import format_bytes, format_count, sanitize_name
 from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.status import MANY_CHILDREN
@@ -502,5 +502,5 @@ def _download_once(source: Znode, target: Path, **query: object) -> Json:
             note("Digests are hidden where Zooscope lacks ADMIN. Its own is hidden unless you may export /.")
         if gaps and target.exists():
             raise click.ClickException(f"The export is incomplete, so {target} was kept. Export to a new file instead.")
-        os.replace(file.name, target)
+        files.move(Path(file.name), target)
     return dict(trailer)

@@ -11,6 +11,7 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from dashboard.configuration import get_file, read_config_file
+from zkbridge import files
 from zkbridge.common.clusters import Cluster, ConfigError
 from zkbridge.launcher.connection_store import ConnectionStore
 from zkbridge.storage.ownership import ClusterDirectories, Directory, OwnerKind
@@ -75,7 +76,7 @@ def prepare_run(
     for cluster in clusters:
         directories.claim(cluster)
     with contextlib.suppress(OSError):  # A full disk must not stop the monitoring.
-        (state_dir / SOURCE_FILE).write_text(file and os.path.abspath(file))
+        files.write_file(state_dir / SOURCE_FILE, os.fsencode(file and os.path.abspath(file)))
     matches = {path for cluster in clusters for path, _ in directories.list_matches(cluster)}  # Bridges report these.
     if unused := [str(path) for path, _ in list_unused(directories, state_dir) if path not in matches]:
         advice = f"Retention, 'hidden' and 'redacted' do not apply there. For details, run: {format_adopt_command()}"

@@ -1,29 +1,25 @@
 """The web process's state directory, ``settings.STATE_DIR``. Only commands write to this directory."""
 
-import os
 import secrets
 import tomllib
 from pathlib import Path
 
+from zkbridge import files
+
 CONNECTION_FILE = "connection.toml"
-
-
-def create(state_dir: Path) -> None:
-    """Create the directory and its parents with mode 0700, unless they already exist."""
-    for directory in (*reversed(state_dir.parents), state_dir):
-        directory.mkdir(mode=0o700, exist_ok=True)
 
 
 def prepare(state_dir: Path, secret_key_file: Path) -> None:
     """Create the directory and generate a secret key, unless they already exist."""
-    create(state_dir)
+    files.make_directory(state_dir)
     if not secret_key_file.exists():
-        _write_once(secret_key_file, secrets.token_urlsafe(48) + "\n")
+        files.write_file(secret_key_file, f"{secrets.token_urlsafe(48)}\n".encode(), overwrite=False)
 
 
 def save_origin(state_dir: Path, origin: str) -> None:
     """Store the base URL for login and invite links. ``zooscope links`` uses this URL by default."""
-    (state_dir / "origin").write_text(origin)
+    if origin != read_origin(state_dir):
+        files.write_file(state_dir / "origin", origin.encode(), mode=0o644)  # Root may write it for the service.
 
 
 def read_origin(state_dir: Path) -> str:
@@ -36,8 +32,7 @@ def read_origin(state_dir: Path) -> str:
 
 def save_connection(state_dir: Path, url: str, token: str) -> None:
     """Store how the command-line client reaches this instance, in a file that only its owner can read."""
-    (state_dir / CONNECTION_FILE).unlink(missing_ok=True)
-    _write_once(state_dir / CONNECTION_FILE, f'url = "{url}"\ntoken = "{token}"\n')
+    files.write_file(state_dir / CONNECTION_FILE, f'url = "{url}"\ntoken = "{token}"\n'.encode())
 
 
 def read_connection(file: Path) -> tuple[str, str]:
@@ -46,17 +41,3 @@ def read_connection(file: Path) -> tuple[str, str]:
         case {"url": str(url), "token": str(token)}:
             return url.rstrip("/"), token
     raise ValueError("it must define url and token")
-
-
-def _write_once(path: Path, text: str) -> None:
-    """Create a file atomically. If the file already exists, leave it unchanged."""
-    temporary_path = path.with_name(f"{path.name}.{os.getpid()}")
-    descriptor = os.open(temporary_path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-    try:
-        with open(descriptor, "w") as file:
-            file.write(text)
-        os.link(temporary_path, path)
-    except FileExistsError:
-        pass
-    finally:
-        temporary_path.unlink()

@@ -25,9 +25,10 @@ from zkbridge.datadir.check import check
 from zkbridge.datadir.database import Database
 from zkbridge.datadir.files import VERSION_DIRECTORY, DataDirectoryError, describe_os_error, locate
 from zkbridge.datadir.log_file import LOG_HEADER, encode_record
-from zkbridge.datadir.recover import LEFT_OUT_FILE, Recovery, RecoveryOptions, recover, sync
+from zkbridge.datadir.recover import LEFT_OUT_FILE, Recovery, RecoveryOptions, recover
 from zkbridge.datadir.server import ServerSettings
 from zkbridge.datadir.snapshot_file import SnapshotError, SnapshotWriter, scan_snapshot
+from zkbridge.files import sync
 from zkbridge.mirror.data_loss import SYSTEM_PATH, has_gone_back
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.dynamic_config import parse_config

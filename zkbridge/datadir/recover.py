@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import contextlib
 import json
-import os
 import shutil
 import tempfile
 import traceback
@@ -40,6 +39,7 @@ from zkbridge.datadir.log_file import LogDamage, LogRecord, read_logs
 from zkbridge.datadir.replay import Replay
 from zkbridge.datadir.server import ServerSettings
 from zkbridge.datadir.snapshot_file import SnapshotError, read_snapshot, write_snapshot
+from zkbridge.files import sync
 from zkbridge.model.observations import format_hex
 from zkbridge.model.transactions import Transaction
 
@@ -199,15 +199,6 @@ def _create_atomically(output: Path) -> Iterator[Path]:
         shutil.rmtree(staging, ignore_errors=True)
         raise
     sync(output.parent)
-
-
-def sync(path: Path) -> None:
-    """Flush a file, or the entries of a directory, to disk."""
-    descriptor = os.open(path, os.O_RDONLY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)
 
 
 def _write_directory(

@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 
 from msgspec.structs import replace
 
+from zkbridge import files
 from zkbridge.common import config_file
 from zkbridge.common.clusters import (
     Cluster,
@@ -157,14 +158,14 @@ class ConnectionStore:
                 "Wait for the job to finish, or cancel it. Saving also applies any edits to the configuration file.",
             )
         try:
-            self._directory.mkdir(mode=0o700, exist_ok=True)
+            files.make_directory(self._directory)
             for name, secret in draft.secrets.items():
-                _write_private_file(self._directory / name, secret)
+                files.write_file(self._directory / name, secret.encode())
             for cluster in draft.clusters:
                 self._validate(cluster, str(self.file))
             if self._read() != text:
                 raise CommandError("invalid-state", f"{self.file} has just been edited.", "Try again.")
-            _write_private_file(self.file, draft.text)
+            files.write_file(self.file.resolve(), draft.text.encode())  # A symbolic link stays one.
         except Exception as error:
             self._delete_secrets(set(draft.secrets))
             if isinstance(error, OSError):
@@ -378,16 +379,3 @@ def _list_own_secrets(table: Mapping[str, Any]) -> Iterator[str]:
             yield from _list_own_secrets(value)
         elif key.endswith("_file") and _OWN_SECRET_FILE.fullmatch(value):
             yield value
-
-
-def _write_private_file(path: Path, text: str) -> None:
-    path = path.resolve()  # A symbolic link stays one.
-    temporary_path = path.with_name(f".{secrets.token_hex(8)}.new")
-    try:
-        with open(os.open(temporary_path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as file:
-            file.write(text.encode())
-            file.flush()
-            os.fsync(file.fileno())
-        temporary_path.replace(path)
-    finally:
-        temporary_path.unlink(missing_ok=True)

@@ -19,6 +19,7 @@ from pathlib import Path
 import msgspec
 import psutil
 
+from zkbridge import files
 from zkbridge.common.clusters import Cluster, list_cluster_variables
 from zkbridge.common.connections import FILE_VARIABLE
 from zkbridge.launcher import browser, readiness
@@ -70,12 +71,8 @@ def write_config(directory: Path, clusters: Sequence[BridgeSpec]) -> Path:
     tables = {bridge.cluster.name: msgspec.to_builtins(bridge.cluster) for bridge in clusters}
     for table in tables.values():
         del table["name"]
-    temporary_path = directory / f"{CONFIG_FILE}.new"
     path = directory / CONFIG_FILE
-    descriptor = os.open(temporary_path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
-    with open(descriptor, "wb") as file:
-        file.write(msgspec.json.encode({"clusters": tables}))
-    os.replace(temporary_path, path)
+    files.write_file(path, msgspec.json.encode({"clusters": tables}))
     return path
 
 

@@ -38,6 +38,7 @@ STALL_TIMEOUT_SECONDS = 10.0
 _PRAGMAS = """
 PRAGMA locking_mode = EXCLUSIVE;
 PRAGMA journal_mode = WAL;
+PRAGMA synchronous = FULL;
 PRAGMA journal_size_limit = 4000000;
 PRAGMA secure_delete = ON;
 """

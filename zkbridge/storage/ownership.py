@@ -24,6 +24,7 @@ from typing import Literal, NamedTuple, TypeVar
 import msgspec
 from msgspec.structs import replace
 
+from zkbridge import files
 from zkbridge.common.clusters import Cluster
 from zkbridge.model.connect_string import ConnectStringError, parse_connect_string
 from zkbridge.model.hidden import PathFilter
@@ -207,7 +208,7 @@ class ClusterDirectories:
                 _write(target / OWNER_FILE, new)
                 self._remember_location(target.name, cluster.history_dir)
                 if adopted:
-                    (target / ADOPTION_FILE).unlink()
+                    files.delete_file(target / ADOPTION_FILE)
             except OSError as error:  # A full or read-only disk must not stop the monitoring. The stores report it.
                 logger.warning("Cannot write to %s: %s", target, format_os_error(error))
             else:
@@ -250,7 +251,7 @@ class ClusterDirectories:
             for path, _ in self.list_all():
                 earlier = _read(path / ADOPTION_FILE, Adoption)
                 if earlier is not None and earlier.new.directory_name == adoption.new.directory_name:
-                    (path / ADOPTION_FILE).unlink()
+                    files.delete_file(path / ADOPTION_FILE)
             _write(source / ADOPTION_FILE, adoption)
 
     def list_all(self) -> list[Directory]:
@@ -392,7 +393,7 @@ def _retire(path: Path, suffix: str) -> Path:
     wait_until_unused(path)
     names = (path.with_name(f"{path.name}{suffix}{number}") for number in itertools.count(1))
     retired = next(name for name in names if not name.exists())
-    (path / HANDOVER_FILE).touch()
+    files.write_file(path / HANDOVER_FILE, b"")
     _move(path, retired)
     return retired
 
@@ -402,7 +403,7 @@ def _move(source: Path, target: Path) -> None:
         return
     wait_until_unused(source)
     try:
-        source.rename(target)
+        files.move(source, target)
     except OSError as error:
         reason = "they are on different file systems" if error.errno == errno.EXDEV else format_os_error(error)
         raise StorageError(
@@ -422,14 +423,8 @@ def _write(file: Path, value: object) -> None:
     content = msgspec.json.encode(value) + b"\n"
     if file.exists() and file.read_bytes() == content:
         return
-    file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-    temporary = file.with_name(f"{file.name}.new")
-    with temporary.open("wb") as output:
-        output.write(content)
-        output.flush()
-        os.fchmod(output.fileno(), 0o644 if file.name == ADOPTION_FILE else 0o600)
-        os.fsync(output.fileno())
-    temporary.replace(file)
+    files.make_directory(file.parent)
+    files.write_file(file, content, mode=0o644 if file.name == ADOPTION_FILE else 0o600)
 
 
 @contextlib.contextmanager

@@ -6,12 +6,12 @@ therefore copied to a new file, which replaces the old one.
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
 import duckdb
 
+from zkbridge import files
 from zkbridge.model.observations import OWN_SESSION_NAME
 
 _CHANGE_TABLES = ("sorted", "recent", "archive")
@@ -51,7 +51,7 @@ def open_purged(
         finally:
             database.close()
         # Closing the database ran a checkpoint, so there is no write-ahead log that could be replayed into the copy.
-        os.replace(copy, file)
+        files.move(copy, file)
         database = connect()
     if rules != applied_rules:
         database.execute("DELETE FROM applied_rules")

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import msgspec
 
+from zkbridge import files
 from zkbridge.features.history.change_store import ChangeStore
 from zkbridge.features.history.change_tables import CHANGES_FILE
 from zkbridge.features.history.messages import Setup
@@ -28,13 +29,15 @@ def set_aside(store: ChangeStore, setup: Setup) -> None:
     directory = Path(setup.directory)
     target = directory / SET_ASIDE_DIRECTORY / time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
     try:
-        target.mkdir(mode=0o700, parents=True)
-        (target / SET_ASIDE_FILE).write_bytes(_encode_filter(setup))
+        files.make_directory(target.parent)
+        target.mkdir(mode=0o700)
+        files.sync_directory(target.parent)
+        files.write_file(target / SET_ASIDE_FILE, _encode_filter(setup))
         store.close()
         # The values go last. After a crash, a store refuses to open without their rows, instead of deleting them.
         for name in (CHANGES_FILE, f"{CHANGES_FILE}.wal", VALUES_FILE):
             if (directory / name).exists():
-                (directory / name).rename(target / name)
+                files.move(directory / name, target / name)
     except OSError as error:
         raise StorageError(f"the history cannot be set aside ({format_os_error(error)})") from None
     logger.warning("Moved the history from before the data loss to %s. See 'zooscope docs data-safety'.", target)
@@ -50,7 +53,7 @@ def purge_set_aside(setup: Setup) -> None:
                 store = ChangeStore(marker.parent, setup.max_bytes, setup.retention_days)
                 store.open(setup.hidden, setup.redacted)
                 store.close()
-                marker.write_bytes(_encode_filter(setup))
+                files.write_file(marker, _encode_filter(setup))
         except (OSError, StorageError) as error:
             reason = format_os_error(error) if isinstance(error, OSError) else error
             name = f"{SET_ASIDE_DIRECTORY}/{marker.parent.name}"

@@ -13,13 +13,13 @@ from pathlib import Path
 
 import pytest
 
-from dashboard.core import state_dir
 from tests.support.cli import Client, Command, manage, serving
 from tests.support.ensemble import RunningEnsemble
 from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.timeouts import TIMEOUT_SECONDS
 from tests.unit.upgrades import support
+from zkbridge import files
 from zkbridge.launcher import state_layout
 from zkbridge.launcher.ports import free_ports
 from zkbridge.launcher.run_dir import read_start_time
@@ -47,7 +47,7 @@ def test_explicit_port_in_use_is_an_error(tmp_path: Path) -> None:
 @pytest.mark.skipif(not Path("/proc/locks").exists(), reason="needs Linux's list of file locks")
 def test_web_process_loads_during_the_migration_but_serves_only_afterward(tmp_path: Path) -> None:
     web_dir = state_layout.get_web_dir(tmp_path)
-    state_dir.create(web_dir)
+    files.make_directory(web_dir)
     other_migration = os.open(web_dir, os.O_RDONLY)
     fcntl.flock(other_migration, fcntl.LOCK_EX)
     command = Command(tmp_path, "serve", "--zookeeper", UNREACHABLE_HOSTS)

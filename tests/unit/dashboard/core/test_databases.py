@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
 import importlib.util
 import os
+import sqlite3
 import subprocess
 import sys
 from pathlib import Path
@@ -23,6 +25,13 @@ def test_sqlite_defaults_to_state_directory() -> None:
     explicit = configure_database("sqlite:////var/lib/my%20zoo.sqlite3", "", STATE_DIR)
     assert explicit["NAME"] == Path("/var/lib/my zoo.sqlite3")
     assert explicit["OPTIONS"]["transaction_mode"] == "IMMEDIATE"
+
+
+def test_sqlite_syncs_each_commit(tmp_path: Path) -> None:
+    config = configure_database("", "", tmp_path)
+    with contextlib.closing(sqlite3.connect(config["NAME"])) as connection:
+        connection.executescript(f"PRAGMA synchronous=OFF; {config['OPTIONS']['init_command']}")
+        assert connection.execute("PRAGMA synchronous").fetchone() == (2,)  # FULL
 
 
 def test_postgresql_url_is_parsed(tmp_path: Path) -> None:
