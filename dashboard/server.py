@@ -7,7 +7,8 @@ following problems, for which neither library has a setting or a hook:
 - Twisted keeps a connection open as long as one byte arrives per minute, and accepts any number of connections.
 - daphne buffers responses without limit, however slowly the client reads (django/daphne#170).
 - daphne leaves the connection open if the application fails after the response has started.
-- daphne cannot send the WebSocket close codes 1011 and 1012.
+- daphne cannot send the WebSocket close codes 1011 and 1012, and raises an error for a message to a closing socket.
+- daphne has no ASGI lifespan events, through which jobs could clean up before the process exits.
 
 ``pyproject.toml`` sets maximum versions for daphne, Twisted and autobahn. Before allowing a newer version, run
 ``tests/integration/dashboard/test_server.py``. Those tests check the overridden methods and verify each limit against a
@@ -68,8 +69,11 @@ WEBSOCKET_HANDSHAKE_TIMEOUT_SECONDS = 5
 
 # On this close code, browsers reconnect after a random delay rather than all at once.
 CLOSE_SERVICE_RESTART = 1012
-# The launcher kills the process 1.5 seconds after SIGTERM.
-SHUTDOWN_TIMEOUT_SECONDS = 1.0
+# A stopping process takes these steps in turn. The launcher kills it after 8 s, and zooscope-web@.service after 10 s.
+JOB_STOP_TIMEOUT_SECONDS = 5.0
+# Long enough for the clients that poll a canceled job to read its result.
+JOB_RESULT_DELAY_SECONDS = 0.7
+WEBSOCKET_CLOSE_TIMEOUT_SECONDS = 1.0
 
 
 class PendingConnections:
@@ -381,6 +385,11 @@ class AnyCloseCodeProtocol(WebSocketProtocol):
         if self.state == self.STATE_OPEN:
             self.sendCloseFrame(code or 1000)
 
+    def serverSend(self, content: str | bytes, binary: bool = False) -> None:
+        """Drop a message during the closing handshake, of which the application learns only afterward."""
+        if self.state not in (self.STATE_CLOSING, self.STATE_CLOSED):
+            super().serverSend(content, binary)
+
 
 class Server(daphne.server.Server):
     """A daphne server that uses the protocol classes in this module."""
@@ -398,10 +407,9 @@ class Server(daphne.server.Server):
         )
         self._pending = PendingConnections(max_pending_connections)
 
-    def run(self) -> None:
-        # Triggers run in the order of registration, so this one runs before daphne cancels the consumers.
-        reactor.addSystemEventTrigger("before", "shutdown", self._close_websockets)  # type: ignore[arg-type]
-        super().run()
+    def kill_all_applications(self) -> Deferred[Any]:
+        """Shut down. Twisted keeps serving until the result is ready."""
+        return Deferred.fromFuture(asyncio.ensure_future(self._shut_down()))
 
     def create_application(self, protocol: Any, scope: dict[str, Any]) -> Any:
         if isinstance(protocol, StreamingRequest):
@@ -422,6 +430,19 @@ class Server(daphne.server.Server):
         self.http_factory.protocol = partial(LimitedChannel, self._pending)
         self.ws_factory.protocol = AnyCloseCodeProtocol
 
+    async def _shut_down(self) -> None:
+        from dashboard.jobs import runner  # Its models need a configured Django.
+
+        loop = asyncio.get_running_loop()
+        if await runner.stop(JOB_STOP_TIMEOUT_SECONDS):
+            await asyncio.sleep(JOB_RESULT_DELAY_SECONDS)
+        await self._close_websockets().asFuture(loop)
+        # daphne's own method fails with a KeyError if a connection is idle.
+        applications = [task for details in self.connections.values() if (task := details.get("application_instance"))]
+        for task in applications:
+            task.cancel()
+        await asyncio.gather(*applications, return_exceptions=True)
+
     def _close_websockets(self) -> Deferred[Any]:
         """Notify all browsers of the restart, and wait briefly for their closing handshakes."""
         websockets = [
@@ -432,7 +453,7 @@ class Server(daphne.server.Server):
         for websocket in websockets:
             websocket.serverClose(CLOSE_SERVICE_RESTART)
         closed = DeferredList([websocket.is_closed for websocket in websockets])
-        return closed.addTimeout(SHUTDOWN_TIMEOUT_SECONDS, reactor).addErrback(lambda timeout: None)
+        return closed.addTimeout(WEBSOCKET_CLOSE_TIMEOUT_SECONDS, reactor).addErrback(lambda timeout: None)
 
 
 # The first is OPEN_MAX, which the manual page of setrlimit on macOS recommends.

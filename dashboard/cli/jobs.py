@@ -35,6 +35,7 @@ from dashboard.cli.output import (
 from dashboard.cli.report_diffs import ReportDiffs
 from dashboard.cli.reporting import EXIT_PROBLEMS, Progress, escape
 from dashboard.core.ages import format_age
+from dashboard.jobs.interruption import format_interruption_hint
 from zkbridge import files
 from zkbridge.model.text import format_bytes, format_count, sanitize_name
 from zkbridge.protocol import CLI_COMMAND
@@ -134,8 +135,7 @@ def _run_once(api: Api, endpoint: str, parameters: Json, file: BinaryIO | None) 
             signal.signal(number, handler)
         if job and job["state"] != "done":
             restore_offers.write_continuation(api, job)
-    problem = job.get("problem", {})
-    message = localize_times(" ".join(filter(None, (job["message"], problem.get("message"), problem.get("hint")))))
+    message = _format_result(job)
     if interrupts:
         note(message)
         raise click.Abort
@@ -152,8 +152,17 @@ def _poll(api: Api, job: Json, *, cancel: bool) -> Json:
     try:
         response = api.send("POST", f"/jobs/{job['id']}/cancel") if cancel else api.get(f"/jobs/{job['id']}")
     except ApiError as error:
-        raise click.ClickException(f"{error.message} The job {job['id']} may still be running.") from None
+        hint = format_interruption_hint(job["kind"], job["parameters"])
+        raise click.ClickException(f"{error.message} The job {job['id']} may still be running. {hint}") from None
     return dict(response["job"])
+
+
+def _format_result(job: Json) -> str:
+    problem = job.get("problem", {})
+    message = job["message"]
+    if message and problem:  # A job whose process was killed still has its progress message, which has no period.
+        message = f"{message.removesuffix('.')}."
+    return localize_times(" ".join(filter(None, (message, problem.get("message"), problem.get("hint")))))
 
 
 def review_and_run(api: Api, endpoint: str, request: Json, target: Znode, file: BinaryIO | None = None) -> None:
@@ -282,7 +291,7 @@ def list_jobs() -> None:
             job["kind"] + (" (dry run)" if job["parameters"].get("dry_run") else ""),
             job["path"],
             job["state"],
-            localize_times(job["message"]),
+            _format_result(job),
         )
         for job in recent_jobs
     )

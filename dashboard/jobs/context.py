@@ -333,7 +333,7 @@ class Outcome(msgspec.Struct, frozen=True):
 
 
 class JobCanceledError(Exception):
-    """Raised inside a job after a user has canceled it."""
+    """Raised inside a job after a user, or the stopping web process, has canceled it."""
 
 
 class JobFailedError(Exception):
@@ -385,8 +385,6 @@ class JobContext:
         if self.canceling:
             raise JobCanceledError
 
-
-TEMPORARY_ACL_ENTRY = "a temporary ACL entry that grants Zooscope access"
 
 MAX_LISTED_DIFFERENCES = 1_000
 

@@ -6,6 +6,7 @@ import asyncio
 import logging
 import re
 from collections.abc import Callable
+from functools import partial
 from itertools import islice
 from typing import Protocol
 from uuid import uuid4
@@ -17,7 +18,6 @@ from dashboard.audit.audit_log import Result
 from dashboard.audit.models import AuditEntry
 from dashboard.core.limits import Ticket, WorkQueue
 from dashboard.jobs.context import (
-    TEMPORARY_ACL_ENTRY,
     BridgeClient,
     JobCanceledError,
     JobContext,
@@ -27,6 +27,7 @@ from dashboard.jobs.context import (
     format_znodes,
     shorten,
 )
+from dashboard.jobs.interruption import TEMPORARY_ACL_ENTRY
 from dashboard.jobs.models import Job
 from dashboard.jobs.store import PlanPages, build_audit_response, save_outcome, save_progress, should_stop
 from dashboard.live.bridge_connection import CallError
@@ -53,7 +54,9 @@ _NOTHING_WAS_DONE = re.compile(r"(?:, so|:) nothing was (?:done|changed)| ?Nothi
 
 logger = logging.getLogger(__name__)
 
-_job_tasks: set[asyncio.Task[None]] = set()
+# The task of each job in this process, with the function that cancels the job.
+_job_tasks: dict[asyncio.Task[None], Callable[[], None]] = {}
+_stopping = asyncio.Event()
 
 
 class JobWork(Protocol):
@@ -79,9 +82,36 @@ class _CanceledInQueueError(Exception):
 
 def start(job: Job, client: BridgeClient, create_work: Callable[[JobContext], JobWork], slot: Ticket) -> None:
     """Run a saved job in the background once it gets a slot. The job continues if the client disconnects."""
-    task = asyncio.create_task(_run_job(job, JobContext(client, PlanPages(job.pk)), create_work, slot))
-    _job_tasks.add(task)
-    task.add_done_callback(_job_tasks.discard)
+    context = JobContext(client, PlanPages(job.pk))
+    task = asyncio.create_task(_run_job(job, context, create_work, slot))
+    _job_tasks[task] = partial(_cancel, context, slot)
+    task.add_done_callback(_job_tasks.pop)
+    if _stopping.is_set():
+        _cancel(context, slot)
+
+
+async def stop(timeout_seconds: float) -> bool:
+    """Cancel the jobs of this process, also any later ones, and wait until they have cleaned up and saved a result.
+
+    A job that takes longer is later marked as abandoned.
+
+    Returns:
+        Whether there were any.
+    """
+    _stopping.set()
+    if not _job_tasks:
+        return False
+    for cancel in _job_tasks.values():
+        cancel()
+    _, unfinished = await asyncio.wait(_job_tasks, timeout=timeout_seconds)
+    if unfinished:
+        logger.warning("Jobs that did not stop in time: %d. Check them with 'zooscope jobs list'.", len(unfinished))
+    return True
+
+
+def _cancel(context: JobContext, slot: Ticket) -> None:
+    context.canceling = True
+    slot.abort_wait(_CanceledInQueueError())
 
 
 async def _run_job(job: Job, context: JobContext, create_work: Callable[[JobContext], JobWork], slot: Ticket) -> None:
@@ -110,9 +140,9 @@ async def _run_work(job: Job, work: JobWork, context: JobContext, slot: Ticket) 
             context.message = ""
             return await work.run()
     except _CanceledInQueueError:
-        return Outcome("canceled", "Canceled before it started. Nothing was changed.")
+        return _build_cancellation("Canceled before it started. Nothing was changed.")
     except JobCanceledError:
-        return Outcome("canceled", f"{work.format_progress()} before the job was canceled.")
+        return _build_cancellation(f"{work.format_progress()} before the job was canceled.")
     except (JobFailedError, CallError) as error:
         return Outcome("failed", f"{work.format_progress()}.", error.info)
     except ResultLostError as error:
@@ -128,6 +158,10 @@ async def _run_work(job: Job, work: JobWork, context: JobContext, slot: Ticket) 
             f"{work.format_progress()}.",
             ErrorInfo("unknown", "The job failed with an internal error.", hint),
         )
+
+
+def _build_cancellation(message: str) -> Outcome:
+    return Outcome("canceled", f"{message} Zooscope was stopping." if _stopping.is_set() else message)
 
 
 def _account_for_writes(outcome: Outcome, context: JobContext) -> Outcome:
@@ -170,8 +204,7 @@ async def _report_progress(job: Job, context: JobContext, slot: Ticket) -> None:
                 saved_at = loop.time()
                 await save_progress(job.pk, *progress)
             if await should_stop(job.pk):
-                context.canceling = True
-                slot.abort_wait(_CanceledInQueueError())
+                _cancel(context, slot)
             # Each bridge call checks this too, but a job makes none while it is queued or reads a file.
             await context.client.recheck_access()
         except CallError as error:

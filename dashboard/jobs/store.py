@@ -23,7 +23,8 @@ from dashboard.audit import audit_log
 from dashboard.audit.models import AuditEntry, ImmutableEntryError
 from dashboard.core.clusters import reconfigured_at
 from dashboard.core.errors import RequestError
-from dashboard.jobs.context import TEMPORARY_ACL_ENTRY, Outcome
+from dashboard.jobs.context import Outcome
+from dashboard.jobs.interruption import format_interruption_hint
 from dashboard.jobs.models import Job, PlanPage
 from zkbridge.common.clusters import Cluster
 from zkbridge.protocol import prefixes
@@ -50,7 +51,6 @@ CONFIGURED_AT = timezone.now()
 ABANDONED = ErrorInfo(
     "unknown",
     "The web process exited while this job was running. Steps after the last progress update are unknown.",
-    "Check the current state before you retry.",
 )
 
 DRY_RUN_USED = ErrorInfo(
@@ -180,7 +180,7 @@ async def close_abandoned() -> None:
         return
     for job in await _mark_abandoned_jobs():
         for entry in job.audit_entries:
-            response = build_audit_response(job, entry, job.message) | {"problem": msgspec.to_builtins(ABANDONED)}
+            response = build_audit_response(job, entry, job.message) | {"problem": _describe_abandonment(job)}
             with contextlib.suppress(ImmutableEntryError):  # The worker closed the entry before it exited.
                 await audit_log.close_entry(entry, audit_log.Result.UNKNOWN, response, ABANDONED.code)
 
@@ -196,11 +196,12 @@ def _mark_abandoned_jobs() -> list[Job]:
 def _try_mark_abandoned(job: Job) -> bool:
     """Mark a job as abandoned, unless it has finished or sent a heartbeat since it was loaded."""
     unchanged = Job.objects.filter(pk=job.pk, state=Job.State.RUNNING, last_seen_at=job.last_seen_at)
-    problem = msgspec.to_builtins(ABANDONED)
-    # Only the process knew which znodes it had not finished.
-    if job.kind != "subtree.acl" and job.parameters.get("acl") and job.parameters.get("dry_run_id"):
-        problem["hint"] += f" Znodes with a restrictive ACL may still have {TEMPORARY_ACL_ENTRY}."
-    return unchanged.update(state=Job.State.UNKNOWN, problem=problem, ended_at=timezone.now()) == 1
+    return unchanged.update(state=Job.State.UNKNOWN, problem=_describe_abandonment(job), ended_at=timezone.now()) == 1
+
+
+def _describe_abandonment(job: Job) -> Any:
+    hint = format_interruption_hint(job.kind, job.parameters)
+    return msgspec.to_builtins(msgspec.structs.replace(ABANDONED, hint=hint))
 
 
 @sync_to_async

@@ -84,6 +84,9 @@ STEP_TIMEOUT_SECONDS = 60.0
 # A bridge that is killed loses the changes that it has not yet passed to its history process.
 BRIDGE_GRACE_SECONDS = 5.0
 
+# The web process cancels its jobs first. If it is killed, they can leave temporary ACL entries. See `dashboard.server`.
+WEB_GRACE_SECONDS = 8.0
+
 # A process that exits this many times in a row is in a crash loop.
 MAX_CRASHES = 3
 
@@ -290,6 +293,7 @@ class Site(ABC):
         lock = self.run_dir.path / "migration-lock"
         command = [*self._commands.web, "--fd", str(listener), "--wait-for-lock", str(lock)]
         web = self._build_helper("web", command, respawn=True)
+        web = msgspec.structs.replace(web, kind="web", grace_seconds=WEB_GRACE_SECONDS)
         # The web process loads its code during the migration, but must not serve before that has succeeded.
         with hold_lock(lock):
             self.supervisor.launch(msgspec.structs.replace(web, listener=listener, env=web.env | self.web_environment))

@@ -37,8 +37,9 @@ STABLE_UPTIME_SECONDS = 60.0
 MAX_LINE_BYTES = 100_000
 LAST_OUTPUT_TIMEOUT_SECONDS = 5.0
 
-# These kinds of processes are stopped last, because clients need the servers and the network to close their sessions.
-STOPPED_LAST = ("server", "network")
+# The phase in which each kind of process is stopped. The web process needs the bridges to clean up after its jobs, and
+# clients need the servers and the network to close their sessions.
+STOP_PHASES = {"web": 0, "helper": 1, "node": 1, "server": 2, "network": 2}
 
 
 class Program(msgspec.Struct, frozen=True):
@@ -56,7 +57,7 @@ class Program(msgspec.Struct, frozen=True):
     """
 
     name: str
-    kind: Literal["server", "node", "helper", "network"]
+    kind: Literal["server", "node", "web", "helper", "network"]
     command: list[str]
     log: Path | Callable[[str], None]
     env: dict[str, str] = {}
@@ -180,16 +181,14 @@ class Supervisor:
         return pid
 
     async def stop(self, report: Callable[[str], None] = logger.warning) -> None:
-        """Terminate all processes, and wait for every process that they have ever started.
-
-        The ensemble's clients are stopped first, so that they can close their sessions.
+        """Terminate all processes in their `STOP_PHASES`, and wait for every process that they have ever started.
 
         Args:
             report: Receives messages for the user about a long wait.
         """
         self._stopping = True
-        for is_last_phase in (False, True):
-            names = [name for name in self._running if (self._programs[name].kind in STOPPED_LAST) == is_last_phase]
+        for phase in sorted(set(STOP_PHASES.values())):
+            names = [name for name in self._running if STOP_PHASES[self._programs[name].kind] == phase]
             await asyncio.gather(*map(self.terminate, names))
         signal_processes(self.run_dir.registry.list_alive())
         await asyncio.to_thread(self.run_dir.orphans.finish, report)

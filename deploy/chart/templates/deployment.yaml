@@ -67,6 +67,10 @@ spec:
           args: [bridge, --cluster, {{ quote $cluster }}]
           {{- include "zooscope.dashboardContainer" $bridge | nindent 10 }}
           resources: {{ toJson $.Values.bridge.resources }}
+          # All containers are stopped at once, but web needs the bridges for up to 5 s to cancel its jobs.
+          lifecycle:
+            preStop:
+              exec: {command: [sleep, "5"]}
         {{- end }}
       volumes:
         - {name: data, persistentVolumeClaim: {claimName: {{ .Values.persistence.existingClaim | default $name | quote }}}}

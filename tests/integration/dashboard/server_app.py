@@ -6,8 +6,12 @@ Running this module serves the application with `dashboard.server`, using short 
 from __future__ import annotations
 
 import asyncio
+import os
+import traceback
 from collections import Counter
 from typing import Any
+
+import django
 
 from dashboard import server
 
@@ -59,6 +63,13 @@ async def application(scope: dict[str, Any], receive: Any, send: Any) -> None:
 async def serve_websocket(scope: dict[str, Any], receive: Any, send: Any) -> None:
     await receive()
     await send({"type": "websocket.accept"})
+    while scope["path"] == "/flood":
+        try:
+            await send({"type": "websocket.send", "text": "update"})
+        except Exception:
+            traceback.print_exc()  # As the consumer does. daphne would report it only if it ran for another second.
+            return
+        await asyncio.sleep(0)
     while (message := await receive())["type"] == "websocket.receive":
         await send({"type": "websocket.close", "code": int(message["text"])})
 
@@ -67,4 +78,6 @@ if __name__ == "__main__":
     server.REQUEST_GRACE_SECONDS = GRACE_SECONDS
     server.WRITE_TIMEOUT_SECONDS = GRACE_SECONDS
     server.MAX_PENDING_CONNECTIONS_PER_ADDRESS = MAX_PENDING_PER_ADDRESS
+    os.environ["DJANGO_SETTINGS_MODULE"] = "dashboard.web_settings"
+    django.setup()
     server.main("__main__.application")

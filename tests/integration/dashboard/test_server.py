@@ -46,8 +46,8 @@ OVERRIDES = {
         "allContentReceived requestDone timeoutConnection pauseProducing resumeProducing"
     ),
     server.StreamingRequest: "gotLength handleContentChunk requestReceived finish handle_reply handle_exception",
-    server.AnyCloseCodeProtocol: "serverClose",
-    server.Server: "run create_application handle_reply",
+    server.AnyCloseCodeProtocol: "serverClose serverSend",
+    server.Server: "kill_all_applications create_application handle_reply",
 }
 
 
@@ -213,6 +213,15 @@ def test_shutdown_closes_websockets_with_the_service_restart_code(tmp_path: Path
             websocket.recv(TIMEOUT_SECONDS)
         assert websocket.close_code == server.CLOSE_SERVICE_RESTART
         assert process.wait(TIMEOUT_SECONDS) == 0
+
+
+def test_shutdown_with_a_busy_websocket_logs_no_error(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
+    with run_server(tmp_path) as (port, process), connect_websocket(f"ws://127.0.0.1:{port}/flood") as websocket:
+        websocket.recv(TIMEOUT_SECONDS)  # Reading no more delays the closing handshake.
+        process.terminate()
+        assert process.wait(TIMEOUT_SECONDS) == 0
+        websocket.socket.close()
+    assert "Traceback" not in capfd.readouterr().err
 
 
 # Tests on a simulated clock

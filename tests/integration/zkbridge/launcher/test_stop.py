@@ -1,18 +1,24 @@
-"""Test that no process is left when Zooscope says that it has stopped, and that the history is complete."""
+"""Test that a stopped Zooscope leaves no process, no temporary ACL entry and no incomplete history."""
 
 from __future__ import annotations
 
 import os
 import signal
+import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
+from kazoo.security import make_acl
+from websockets.sync.client import connect
 
-from tests.support.cli import Client, Command
+from tests.support.cli import ZOOSCOPE, Client, Command
 from tests.support.ensemble import RunningEnsemble
 from tests.support.polling import until, wait_for
+from tests.support.signed_in_user import SignedInUser
+from tests.support.timeouts import TIMEOUT_SECONDS
+from tests.support.trees import create_znodes
 from zkbridge.features.history.change_store import ChangeStore
 from zkbridge.features.history.change_tables import CHANGES_FILE
 from zkbridge.features.history.messages import ReadChanges
@@ -34,6 +40,19 @@ if "zkbridge.features.history.process" in sys.orig_argv:
     from zkbridge.features.history.change_writer import ChangeWriter
     append = ChangeWriter.append
     ChangeWriter.append = lambda *arguments: hold("hold-append") or append(*arguments)
+
+# While the file hold-job exists, a job that has left temporary ACL entries waits until it is canceled.
+if "dashboard.server" in sys.orig_argv and pathlib.Path(__file__).with_name("hold-job").exists():
+    import asyncio
+    from dashboard.jobs.applier import Applier
+    write = Applier.write
+
+    async def write_and_hold(self, writes):
+        await write(self, writes)
+        while self.temporary_acls and not self._context.canceling:
+            await asyncio.sleep(0.01)
+
+    Applier.write = write_and_hold
 """
 
 # Starts a child as the bridge does, and prints its pid. The child never finishes.
@@ -43,7 +62,7 @@ print(subprocess.Popen(["sleep", "600"], process_group=0).pid, flush=True)
 time.sleep(600)
 """
 
-Serve = Callable[[str], Command]
+Serve = Callable[..., Command]
 
 
 @pytest.fixture
@@ -51,8 +70,8 @@ def serve(tmp_path: Path) -> Iterator[Serve]:
     (tmp_path / "sitecustomize.py").write_text(SITECUSTOMIZE)
     started: list[Command] = []
 
-    def start(hosts: str) -> Command:
-        started.append(Command(tmp_path / "home", "serve", "--zookeeper", hosts, PYTHONPATH=str(tmp_path)))
+    def start(hosts: str, *options: str) -> Command:
+        started.append(Command(tmp_path / "home", "serve", "--zookeeper", hosts, *options, PYTHONPATH=str(tmp_path)))
         started[-1].wait_until_ready()
         return started[-1]
 
@@ -105,6 +124,46 @@ def test_last_change_is_stored_when_stop_is_reported(serve: Serve, tmp_path: Pat
     rows = store.reader.read(ReadChanges("/last", include_data=True)).rows
     store.close()
     assert [(row.kind, row.data) for row in rows] == [("created", b"words")]
+
+
+@pytest.mark.ensemble
+@pytest.mark.parametrize("is_killed", [False, pytest.param(True, marks=pytest.mark.thorough)])
+def test_interrupted_job_leaves_no_temporary_acl_entry_or_says_so(
+    serve: Serve, tmp_path: Path, ensemble: RunningEnsemble, is_killed: bool
+) -> None:
+    acl = [make_acl("world", "anyone", read=True, delete=True)]
+    (tmp_path / "hold-job").touch()
+    with ensemble.client() as zk:
+        create_znodes(zk, ((path, b"") for path in ("/app", *(f"/app/{number}" for number in range(1_200)))))
+        zk.set_acls("/app", acl)
+        command = serve(ensemble.hosts, "--allow-changes")
+        client = Client(command.home)
+        client.wait_until_recording()
+        user = SignedInUser(command.link("Admin"))
+        origin = command.link("Admin").partition("/login/")[0]
+        copy = [*ZOOSCOPE, "cp", "/app", "/copy", "-y"]
+        with (
+            connect(
+                f"ws{origin[4:]}/live", additional_headers={"Cookie": user.cookie, "Origin": origin}, max_queue=0
+            ) as page,
+            subprocess.Popen(copy, env=client.environment, stderr=subprocess.PIPE, text=True) as job,
+        ):
+            page.send('{"op": "subscribe", "topic": "status"}')
+            wait_for("the entry exists", lambda: zk.exists("/copy") and zk.get_acls("/copy")[0] != acl)
+            if is_killed:
+                command.destroy()
+            else:
+                assert command.finish(signal.SIGTERM) == 0
+            message = job.communicate(timeout=TIMEOUT_SECONDS)[1]
+        assert job.returncode == 2
+        assert ("temporary ACL entry" in message) is is_killed
+        zk.sync("/")
+        assert (zk.get_acls("/copy")[0] != acl) is is_killed
+    assert "Traceback" not in command.output
+    serve(ensemble.hosts, "--allow-changes")
+    wait_for("the job has ended", lambda: client.json("jobs list")[-1]["state"] != "running")
+    assert client.json("jobs list")[-1]["state"] == ("unknown" if is_killed else "canceled")
+    assert ("temporary ACL entry" in client.text("jobs list")) is is_killed
 
 
 async def start_parent(home: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[Supervisor, int]:

@@ -255,8 +255,11 @@ async def test_running_job_is_not_abandoned_when_the_clock_is_set_forward(
     assert {job.state async for job in Job.objects.all()} == {"running"}
 
 
-async def test_abandoned_copy_warns_about_temporary_acl_entries(operator: SignedInUser, hub: FakeTree) -> None:
-    await apply_job(operator, "/api/jobs/copy", COPY)
+@pytest.mark.parametrize("copies_acls", [True, False])
+async def test_abandoned_copy_warns_about_temporary_acl_entries(
+    operator: SignedInUser, hub: FakeTree, copies_acls: bool
+) -> None:
+    await apply_job(operator, "/api/jobs/copy", COPY | {"acl": copies_acls})
     await Job.objects.aupdate(state="running", last_seen_at=timezone.now() - 2 * store.HEARTBEAT_TIMEOUT)
     jobs = (await operator.browser.get("/api/jobs")).json()["jobs"]
     assert ["temporary ACL entry" in job["problem"]["hint"] for job in jobs] == [True, False]
