@@ -29,9 +29,10 @@ from zkbridge.features.history.messages import (
     Row,
     TreeAndChanges,
 )
+from zkbridge.features.history.past_znodes import build_znode, get_kinds_known_zxid, get_last_write, position_of
 from zkbridge.features.history.values import DATA_LENGTH, ValueStore
 from zkbridge.features.znodes.children_topic import TOMBSTONE_TTL_MS, sequence_sort_key
-from zkbridge.model.znode import RecordedState, Znode, join, owner_of, pack, parent_of, unpack
+from zkbridge.model.znode import RecordedState, join, pack, parent_of, unpack
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.editing import AclEntry
 
@@ -240,11 +241,11 @@ class PastTreeReader:
         return TreeAndChanges(znode_count, change_count, tree, counters, self.build_log(preceding), rows)
 
     def _query_rows(self, query: str, **values: Any) -> list[Row]:
-        return sorted((Row(*row) for row in self._query(query, **values)), key=_position_of)
+        return sorted((Row(*row) for row in self._query(query, **values)), key=position_of)
 
     def build_log(self, rows: Iterable[Row]) -> list[LogEntry]:
         """Sort the rows, and add the owner of each ephemeral znode."""
-        log = sorted(rows, key=_position_of)
+        log = sorted(rows, key=position_of)
         paths = [join(row.parent, row.name) for row in log]
         zxids = [row.zxid for row in log]
         numbers = [row.number for row in log]
@@ -252,7 +253,7 @@ class PastTreeReader:
             _SELECT_OWNERS.format(keys=format_hashes(paths)), paths=paths, zxids=zxids, numbers=numbers
         )
         owners = {(zxid, number): owner for zxid, number, *owner in records}
-        return [LogEntry(row, *owners.get(_position_of(row), (0, ""))) for row in log]
+        return [LogEntry(row, *owners.get(position_of(row), (0, ""))) for row in log]
 
     def count_changes(self, at_ms: int) -> tuple[int, int]:
         """Return the number of rows up to a point in time, and the number of writes that they represent."""
@@ -369,49 +370,12 @@ def format_integers(values: Collection[int], column_type: str = "BIGINT") -> str
     return literals if len(values) < 2 else f"SELECT unnest('[{literals}]'::{column_type}[])"
 
 
-def _position_of(row: Row) -> tuple[int, int]:
-    return row.zxid, row.number
-
-
 def _exists(state: Mapping[str, Row]) -> bool:
     """Return whether a znode exists, given its last row of each kind."""
     if "created" not in state and "data" not in state:
         return False
-    return "deleted" not in state or _position_of(state["deleted"]) < _position_of(get_last_write(state))
-
-
-def get_last_write(state: Mapping[str, Row]) -> Row:
-    """Return the later of a znode's 'created' and 'data' rows."""
-    return max((row for kind, row in state.items() if kind in ("created", "data")), key=_position_of)
-
-
-def get_kinds_known_zxid(rows: Iterable[Row]) -> int:
-    """Return the highest zxid up to which every creation in ``rows`` has a known znode kind."""
-    return min((row.zxid for row in rows if row.kind == "created" and not row.znode_kind), default=1 << 63) - 1
+    return "deleted" not in state or position_of(state["deleted"]) < position_of(get_last_write(state))
 
 
 def _pack_state(path: Path, state: Mapping[str, Row], children: int) -> DirectoryEntry:
     return DirectoryEntry(path, pack(build_znode(state, children)), get_last_write(state).missing)
-
-
-def build_znode(state: Mapping[str, Row], children: int) -> Znode:
-    """Build a znode, without its value, from its last row of each kind."""
-    write = get_last_write(state)
-    creation = state.get("created", write)
-    acl_row = state.get("acl")
-    aversion = 0
-    if acl_row is not None and _position_of(acl_row) > _position_of(creation):
-        aversion = acl_row.version
-    return Znode(
-        czxid=creation.zxid,
-        mzxid=write.zxid,
-        pzxid=creation.zxid,
-        ctime=creation.leader_time_ms or creation.time_ms,
-        mtime=write.leader_time_ms or write.time_ms,
-        version=max(write.version, 0),
-        cversion=0,
-        aversion=aversion,
-        owner=owner_of(creation.znode_kind, creation.session, creation.ttl_ms),
-        data_length=max(write.size, 0),
-        num_children=children,
-    )

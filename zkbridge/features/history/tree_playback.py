@@ -16,6 +16,7 @@ import msgspec
 
 from zkbridge.features.applications.detector import OrderedGroupDetector
 from zkbridge.features.history.messages import Counters, LogEntry, ReadTreeAndChanges, Row, TreeAndChanges
+from zkbridge.features.history.past_znodes import build_znode, get_kinds_known_zxid, get_last_write
 from zkbridge.features.history.point_in_time import to_change_entry, to_transaction
 from zkbridge.features.history.queries import (
     SUBTREE_ACL_CHECK_TIMEOUT_SECONDS,
@@ -23,7 +24,6 @@ from zkbridge.features.history.queries import (
     ValueAccess,
     to_past_change,
 )
-from zkbridge.features.history.tree_at import build_znode, get_kinds_known_zxid, get_last_write
 from zkbridge.features.history.visible_history import VisibleHistory, locate_row
 from zkbridge.features.znodes import changes_topic as changes
 from zkbridge.features.znodes import znode_topic
