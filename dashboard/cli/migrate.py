@@ -8,6 +8,7 @@ import click
 from dashboard.cli import flags, startup, state
 from dashboard.cli.reporting import EXIT_PROBLEMS
 from dashboard.configuration import Configuration, Role
+from zkbridge.storage import processor
 from zkbridge.storage.directory import StorageError
 from zkbridge.storage.ownership import ClusterDirectories
 
@@ -37,7 +38,16 @@ def migrate(check: bool, history_root: Path | None, database_only: bool, verbosi
 
 
 def _migrate_histories(candidates: set[Path], is_dry_run: bool, verbosity: int) -> int:
-    from zkbridge.features.history.migration import has_files, migrate_directory  # DuckDB is slow to load.
+    if processor.lacks_avx2():
+        if any(map(processor.has_duckdb_files, candidates)):
+            raise click.ClickException(
+                f"Cannot migrate the history, because {processor.NO_AVX2_REASON}. {processor.NO_AVX2_HINT} "
+                "To skip the history, add --database-only."
+            )
+        if verbosity:
+            click.echo("Found no recorded znodes on this host. Each bridge migrates its other files when it starts.")
+        return 0
+    from zkbridge.features.history.migration import has_files, migrate_directory  # It imports DuckDB.
 
     exit_status = 0
     failures = []

@@ -232,6 +232,15 @@ print([name for name in sys.modules if name.startswith("zkbridge.lab")])
     assert subprocess.check_output([sys.executable, "-c", code], cwd=ROOT, text=True).strip() == "[]"
 
 
+def test_only_the_history_process_loads_duckdb() -> None:
+    """DuckDB kills its process on a processor without AVX2. ``migrate`` checks for that before it imports DuckDB."""
+    loaders = {"duckdb"}
+    while found := {module for module, _ in find_imports(MODULES, loaders)} - loaders - {"dashboard.cli.migrate"}:
+        loaders |= found
+    assert "zkbridge.features.history.process" in loaders
+    assert [module for module in loaders if not module.startswith("zkbridge.features.history.")] == ["duckdb"]
+
+
 def test_bridge_does_not_import_django() -> None:
     assert not find_imports(["zkbridge"], ["django", "channels", "daphne", "dashboard", "ninja"])
 

@@ -21,7 +21,7 @@ import msgspec
 
 from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol.base import Ms
-from zkbridge.storage import erasure
+from zkbridge.storage import erasure, processor
 from zkbridge.storage.config import HistoryConfig
 from zkbridge.storage.directory import DATABASE_LOCK_FILE, StorageDirectory, StorageError, format_os_error
 from zkbridge.storage.expiry import ClockState, ExpiryClock
@@ -208,7 +208,8 @@ class Database:
         # Disable secure_delete, which would need enough free disk space for a second copy of the file. VACUUM erases
         # the freed pages anyway.
         connection.execute("PRAGMA secure_delete = OFF").fetchall()
-        erasure.erase(connection, added, time.time() * 1000)
+        keeps_znodes = processor.has_duckdb_files(self._directory.path) and processor.lacks_avx2()
+        erasure.erase(connection, added, time.time() * 1000, keeps_znodes=keeps_znodes)
         connection.executescript(f"VACUUM; PRAGMA wal_checkpoint(TRUNCATE); {_PRAGMAS}")
 
     def _move_corrupt_file(self) -> None:

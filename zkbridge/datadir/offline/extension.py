@@ -70,6 +70,8 @@ class OfflineConnection(Connection):
         self._tree_loaded = asyncio.Event()
         self._at_ms = 0
         self._error: ErrorInfo | None = None
+        self._storage_errors: dict[str, ErrorInfo | None] = {}
+        context.inputs.storage_error.connect(self._storage_errors.__setitem__)
 
     async def run(self) -> None:
         self._report_status()
@@ -130,12 +132,14 @@ class OfflineConnection(Connection):
 
     def _report_status(self) -> None:
         is_loaded = self._tree_loaded.is_set()
+        history_error = self._storage_errors.get("changes") if is_loaded else None
+        loading = "" if history_error else self._loading
         directory = protocol.DataDirectory(
             replace_control_characters(str(self._loader.directory.path)),
             format_hex(self.session.zxid) if is_loaded else "",
             self._at_ms,
-            self._loading,
-            self._loader.percent if self._loading else 0,
+            loading,
+            self._loader.percent if loading else 0,
             self._loader.errors,
         )
         status = SessionStatus(
@@ -143,7 +147,7 @@ class OfflineConnection(Connection):
             self._at_ms or self._context.started_at,
             self.session.generation,
             self.session.zxid,
-            error=self._error,
+            error=self._error or history_error,
             data_directory=directory,
         )
         if status != self._context.session:

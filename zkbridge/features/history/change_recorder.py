@@ -57,6 +57,7 @@ from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.znodes import Change, MissingValue
 from zkbridge.storage.config import CHANGES_BUDGET_RATIO, HistoryConfig
 from zkbridge.storage.directory import ALMOST_FULL_REASON, StorageError, is_almost_full
+from zkbridge.storage.processor import lacks_avx2
 from zkbridge.zookeeper.timers import aligned_delay
 
 FLUSH_INTERVAL_SECONDS = 0.5
@@ -566,11 +567,22 @@ class ChangeRecorder:
             try:
                 await self._record()
             except (ProcessExitedError, StorageError, OSError) as error:
+                may_be_unsupported = str(error) == PROCESS_EXITED_REASON and not self._opened.is_set()
+                if may_be_unsupported and await asyncio.to_thread(lacks_avx2):
+                    await self._give_up()
                 self._process.report_failure(str(error))
             except Exception:
                 logger.exception("history recording failed")
                 self._process.report_failure(PROCESS_EXITED_REASON)
             await asyncio.sleep(RETRY_DELAY_SECONDS)
+
+    async def _give_up(self) -> None:
+        """Record nothing until canceled, because a retry cannot succeed on this processor."""
+        self._process.report_unsupported_processor()
+        self._opened.set()  # The learner would otherwise wait for the history.
+        while True:
+            await asyncio.sleep(RETRY_DELAY_SECONDS)
+            self._discard_rows()
 
     async def _record(self) -> None:
         """Start the history process and send changes to it. Raise `ProcessExitedError` when the process exits."""

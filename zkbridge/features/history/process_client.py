@@ -17,6 +17,7 @@ from zkbridge.features.history import messages
 from zkbridge.features.history.messages import Failed, QueryFailed
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.storage.directory import STORAGE_HINT
+from zkbridge.storage.processor import NO_AVX2_HINT, NO_AVX2_REASON
 from zkbridge.zookeeper.timers import aligned_delay
 
 # How long a stopping bridge waits for the history process. What the process has not received by then is lost. The
@@ -132,12 +133,18 @@ class ProcessClient:
                 await reader.read()
         writer.close()
 
-    def report_failure(self, reason: str) -> None:
+    def report_failure(self, reason: str, hint: str = NOT_RECORDED_HINT) -> None:
         message = f"Changes are not being recorded: {reason}."
         if self.error is None or self.error.message != message:
             logger.warning("cannot record history in %s: %s", self._directory, reason)
-            self.error = ErrorInfo(NOT_RECORDED_CODE, message, NOT_RECORDED_HINT)
+            self.error = ErrorInfo(NOT_RECORDED_CODE, message, hint)
             self._report_error(self.error)
+
+    def report_unsupported_processor(self) -> None:
+        consequence = (
+            "Until then, znodes that were recorded earlier do not expire, and are not purged if you hide them."
+        )
+        self.report_failure(NO_AVX2_REASON, f"{NO_AVX2_HINT} {consequence}")
 
     def report_recovery(self) -> None:
         self.error = None
