@@ -36,7 +36,7 @@ VOLUME /data
 USER 65534:65534
 EXPOSE 8000
 # Unlike urllib, http.client ignores the HTTP_PROXY variable that container engines pass on.
-HEALTHCHECK --interval=30s --timeout=10s --start-period=60s CMD ["python", "-c", "import http.client, os; \
+HEALTHCHECK --interval=30s --timeout=10s --start-period=600s CMD ["python", "-c", "import http.client, os; \
 server = http.client.HTTPConnection('127.0.0.1', int(os.environ.get('ZOOSCOPE_PORT') or 8000)); \
 server.request('GET', '/readyz'); raise SystemExit(server.getresponse().status != 200)"]
 ENTRYPOINT ["zooscope"]

@@ -156,7 +156,7 @@ class Demo(Site):
                 modes[server_id] = await query_mode(host, port)
                 return modes[server_id] not in ("", "looking")
 
-            await self.wait_for(f"server-{member.id}", is_serving)
+            await self.wait_for(f"server-{member.id}", is_serving, "a quorum")
         leader = next((server_id for server_id, mode in modes.items() if mode == "leader"), "")
         self.terminal.print_step("quorum", f"server-{leader} is the leader")
 
@@ -176,7 +176,7 @@ class Demo(Site):
                     leader = record.process_id
             return not pending_nodes
 
-        await self.wait_for("atlas", have_all_joined)
+        await self.wait_for("atlas", have_all_joined, "the nodes to join")
         log_reader.close()
         if self.nodes:
             self.terminal.print_step("nodes", f"{self.nodes} joined; {leader} is the leader")

@@ -21,7 +21,7 @@ from zkbridge.lab.links import LinkState, RelayPlan, Route, build_node_route, bu
 from zkbridge.lab.servers import EnsemblePlan, ServerPorts
 
 # The relay can take this long to start on a busy machine.
-RELAY_START_TIMEOUT_SECONDS = 30.0
+RELAY_START_TIMEOUT_SECONDS = 600.0
 
 # Long enough for the supervisor to restart a relay that has just exited.
 RELAY_TIMEOUT_SECONDS = 3.0

@@ -6,13 +6,14 @@ import asyncio
 import contextlib
 import json
 import logging
+import math
 import os
 import signal
 import socket
 import sys
 from abc import ABC, abstractmethod
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import AsyncIterator, Sequence
 from enum import Enum, auto
 from pathlib import Path
 
@@ -78,8 +79,11 @@ def write_config(directory: Path, clusters: Sequence[BridgeSpec]) -> Path:
 
 logger = logging.getLogger(__name__)
 
-# The timeout for each startup step. On a fast machine, all steps together take a few seconds.
-STEP_TIMEOUT_SECONDS = 60.0
+# The timeout for each startup step. All steps together take a few seconds, but minutes on a fraction of a core.
+STEP_TIMEOUT_SECONDS = 600.0
+# A slow step says what it is waiting for, first after this time, and then once per interval.
+STEP_NOTICE_SECONDS = 10.0
+STEP_NOTICE_INTERVAL_SECONDS = 60.0
 
 # A bridge that is killed loses the changes that it has not yet passed to its history process.
 BRIDGE_GRACE_SECONDS = 5.0
@@ -303,7 +307,7 @@ class Site(ABC):
                 await self.supervisor.remove("web")
                 raise
         local_host = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(host, host)
-        await self.wait_for("web", lambda: readiness.serves_http(local_host, port, "/"))
+        await self.wait_for("web", lambda: readiness.serves_http(local_host, port, "/livez"), "the web process")
 
     def start_tracing_proxy(self, hosts: str) -> list[str]:
         """Start the tracing proxy in front of the servers ``hosts``, and return the arguments that the bridge needs.
@@ -355,11 +359,8 @@ class Site(ABC):
         command = [*self._commands.links, "--base", self.address.public_origin, *options]
         lines: list[str] = []
         self.supervisor.launch(msgspec.structs.replace(self._build_helper("links", command), log=lines.append))
-        try:
-            async with asyncio.timeout(STEP_TIMEOUT_SECONDS):
-                exit_status = await self.supervisor.wait_for_exit("links")
-        except TimeoutError:
-            raise StartupError(f"Creating the login links timed out after {STEP_TIMEOUT_SECONDS:g} s.") from None
+        async with self._run_step("links", "the database's migration and the login links"):
+            exit_status = await self.supervisor.wait_for_exit("links")
         await self.supervisor.wait_for_output("links")
         links: dict[str, list[str]] = {}
         for line in lines:
@@ -372,26 +373,51 @@ class Site(ABC):
             raise StartupError("\n    ".join([reason, *output]))
         return links
 
-    async def wait_for(self, name: str, check: readiness.ReadinessCheck) -> None:
-        """Poll ``check`` until the process ``name`` is ready. Raise `StartupError` on timeout."""
-        if not await readiness.poll_until(check, STEP_TIMEOUT_SECONDS):
-            raise StartupError(self._format_failure(name, f"was not ready after {STEP_TIMEOUT_SECONDS:g} s"))
-
-    async def wait_until_live(self) -> Status:
-        """Wait until the bridge of the first cluster is live, and has checked the servers.
+    async def wait_for(self, name: str, check: readiness.ReadinessCheck, subject: str = "") -> None:
+        """Poll ``check`` until the process ``name`` is ready. ``subject`` is what is awaited, if it is not just that.
 
         Raises:
-            StartupError: That takes more than `STEP_TIMEOUT_SECONDS`.
+            StartupError: The process has exited for good, or the step has timed out.
         """
+
+        async def is_ready() -> bool:
+            if self.supervisor.has_exited(name):
+                exit_status = await self.supervisor.wait_for_exit(name)
+                raise StartupError(self._format_failure(name, f"exited with {_format_exit(exit_status)}"))
+            return await check()
+
+        async with self._run_step(name, subject or name):
+            await readiness.poll_until(is_ready, math.inf)
+
+    async def wait_until_live(self) -> Status:
+        """Wait until the first bridge is live, and has checked the servers. Raise `StartupError` on timeout."""
         first = self.bridges[0]
+        async with self._run_step(first.program, "the bridge to read the tree"):
+            async for status in follow_status(first.cluster.socket):
+                if status.state == "live" and status.health != "unknown":
+                    break
+        return status
+
+    @contextlib.asynccontextmanager
+    async def _run_step(self, name: str, subject: str) -> AsyncIterator[None]:
+        """Limit a wait for the process ``name``, and say what is awaited if it is slow."""
+        limit = f"{STEP_TIMEOUT_SECONDS / 60:g} minutes"
+
+        async def give_notice() -> None:
+            await asyncio.sleep(STEP_NOTICE_SECONDS)
+            while True:
+                self.terminal.print_line(f"  Waiting for {subject}, for up to {limit} …")
+                await asyncio.sleep(STEP_NOTICE_INTERVAL_SECONDS)
+
+        notices = asyncio.create_task(give_notice())
         try:
             async with asyncio.timeout(STEP_TIMEOUT_SECONDS):
-                async for status in follow_status(first.cluster.socket):
-                    if status.state == "live" and status.health != "unknown":
-                        return status
+                yield
         except TimeoutError:
-            pass
-        raise StartupError(self._format_failure(first.program, f"was not live after {STEP_TIMEOUT_SECONDS:g} s"))
+            reason = f"timed out after {limit} of waiting for {subject}. Check this host's processor and memory"
+            raise StartupError(self._format_failure(name, reason)) from None
+        finally:
+            notices.cancel()
 
     def _build_helper(
         self,

@@ -158,6 +158,10 @@ class Supervisor:
     def is_running(self, name: str) -> bool:
         return name in self._running
 
+    def has_exited(self, name: str) -> bool:
+        """Return whether a program has exited, and does not restart automatically."""
+        return name in self._programs and name not in self._running and not self._programs[name].respawn
+
     def names(self, kind: str) -> list[str]:
         """Return the names of the programs of a kind. For nodes, only running ones are included."""
         programs = self._running if kind == "node" else self._programs
