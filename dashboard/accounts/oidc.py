@@ -7,6 +7,7 @@ allauth's login and callback URLs, not its pages. Import this module only if ZOO
 from __future__ import annotations
 
 import logging
+import ssl
 from collections.abc import Callable
 from datetime import timedelta
 from typing import Any
@@ -27,7 +28,9 @@ from django.urls import path, register_converter
 from django.utils import timezone
 from django.views.decorators.http import require_GET
 from jwt import InvalidIssuerError
-from requests import RequestException
+from requests import RequestException, Session
+from requests.adapters import HTTPAdapter
+from urllib3.util import create_urllib3_context
 
 from dashboard.accounts import login, open_sockets, sso
 from dashboard.accounts.models import SsoAccount
@@ -35,6 +38,7 @@ from dashboard.core import csrf, errors
 from dashboard.core.addresses import get_client_network
 from dashboard.core.errors import RequestError, make_error
 from dashboard.core.limits import CapacityError, WorkQueue
+from zkbridge import trust
 
 # Limits on requests to the provider. They are high because a whole organization can share one IP address.
 MAX_RUNNING_REQUESTS = 16
@@ -45,8 +49,21 @@ provider_request_slots = WorkQueue(MAX_RUNNING_REQUESTS, MAX_QUEUED_REQUESTS)
 logger = logging.getLogger(__name__)
 
 
+class TrustingAdapter(HTTPAdapter):
+    """Trust the authorities of `zkbridge.trust`. requests adds its own bundle to the same context."""
+
+    def build_connection_pool_key_attributes(self, *args: Any, **kwargs: Any) -> Any:
+        host, pool = super().build_connection_pool_key_attributes(*args, **kwargs)
+        return host, {**pool, "ssl_context": trust.add_authorities(create_urllib3_context())}
+
+
 class Adapter(DefaultSocialAccountAdapter):
     """Complete each sign-in in the adapter, so that allauth never redirects to its own pages."""
+
+    def get_requests_session(self) -> Session:
+        session: Session = super().get_requests_session()
+        session.mount("https://", TrustingAdapter())
+        return session
 
     def pre_social_login(self, request: HttpRequest, sociallogin: SocialLogin) -> None:
         """Sign in the user that the provider has authenticated."""
@@ -174,7 +191,10 @@ def _render_failure(request: HttpRequest, error: Exception | None, *, is_unknown
     cause = getattr(error, "__cause__", None)
     logger.warning("OIDC sign-in failed: %r, caused by %r", error, cause)
     hint = "Sign in again."
-    if isinstance(error, RequestException):
+    if certificate_error := _find_certificate_error(error):
+        message = f"Cannot connect to the identity provider: {trust.describe_certificate_error(certificate_error)}."
+        hint = "Ask an administrator, or use an invite link."
+    elif isinstance(error, RequestException):
         message = "The identity provider is unreachable."
         hint = "Try again later, or use an invite link."
     elif isinstance(cause, InvalidIssuerError):
@@ -190,6 +210,12 @@ def _render_failure(request: HttpRequest, error: Exception | None, *, is_unknown
     else:
         message = "The identity provider denied the sign-in."
     return errors.error_response(request, make_error("not-authenticated", message, hint))
+
+
+def _find_certificate_error(error: BaseException | None) -> ssl.SSLCertVerificationError | None:
+    while error is not None and not isinstance(error, ssl.SSLCertVerificationError):
+        error = error.__cause__ or error.__context__
+    return error
 
 
 def _wrap_allauth_view(view: Callable[..., HttpResponse]) -> Any:

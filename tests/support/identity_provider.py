@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ssl
 import time
 from base64 import urlsafe_b64encode
 from hashlib import sha256
@@ -26,7 +27,7 @@ class FakeIdentityProvider:
         self.issuer = ""
         self._codes: dict[str, dict[str, str]] = {}
 
-    async def start(self) -> web.AppRunner:
+    async def start(self, tls: ssl.SSLContext | None = None) -> web.AppRunner:
         app = web.Application()
         app.router.add_get("/.well-known/openid-configuration", self._describe)
         app.router.add_get("/authorize", self._authorize)
@@ -34,8 +35,8 @@ class FakeIdentityProvider:
         app.router.add_get("/userinfo", self._userinfo)
         runner = web.AppRunner(app)
         await runner.setup()
-        await web.TCPSite(runner, "127.0.0.1", 0).start()
-        self.address = self.issuer = f"http://127.0.0.1:{runner.addresses[0][1]}"
+        await web.TCPSite(runner, "127.0.0.1", 0, ssl_context=tls).start()
+        self.address = self.issuer = f"{'https' if tls else 'http'}://127.0.0.1:{runner.addresses[0][1]}"
         return runner
 
     async def _describe(self, request: web.Request) -> web.Response:

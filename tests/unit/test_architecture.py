@@ -41,6 +41,7 @@ BRIDGE_LAYERS = (
     "zkbridge.protocol",
     "zkbridge.ipc",
     "zkbridge.files",
+    "zkbridge.trust",
 )
 
 # The last layer holds the remaining modules, such as the settings.
@@ -211,7 +212,9 @@ def test_web_process_imports_only_the_shared_packages() -> None:
         (module, imported)
         for module, imported in find_imports(["dashboard"], ["zkbridge"])
         if not is_within(module, ["dashboard.management", "dashboard.cli"])
-        and not is_within(imported, ["zkbridge.protocol", "zkbridge.common", "zkbridge.ipc", "zkbridge.files"])
+        and not is_within(
+            imported, ["zkbridge.protocol", "zkbridge.common", "zkbridge.ipc", "zkbridge.files", "zkbridge.trust"]
+        )
     ]
 
 

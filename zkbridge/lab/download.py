@@ -66,7 +66,7 @@ def _install(home: Path) -> None:
     except requests.HTTPError as error:
         reason = f"the server answered {error}".partition(" for url")[0]
     except requests.exceptions.SSLError:
-        reason = "the TLS connection could not be verified"
+        reason = "the TLS connection could not be verified (for a private CA, set REQUESTS_CA_BUNDLE)"
     except requests.RequestException:
         reason = "the connection failed or was interrupted"
     except ValueError:

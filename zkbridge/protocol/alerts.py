@@ -166,6 +166,8 @@ class RuleTestResult(Message, frozen=True):
     """The message of each problem whose condition holds now."""
     deliveries: dict[str, str] = {}
     """Maps each receiver to an error message, or to '' if the test notification was sent successfully."""
+    http_statuses: dict[str, int] = {}
+    """Maps each webhook that accepted the test notification to the status of its answer."""
 
 
 class NotifyReceiver(Request, frozen=True):
@@ -178,3 +180,5 @@ class NotifyReceiver(Request, frozen=True):
 class ReceiverTestResult(Message, frozen=True):
     error: str = ""
     """Why the test notification was not delivered, or '' if it was."""
+    http_status: int = 0
+    """The status with which a webhook accepted it, or 0. That does not prove that the receiver understood it."""

@@ -11,7 +11,7 @@ interface Problem {
 type Reply =
   | { location: string }
   | { problem: Problem }
-  | { result: "ok"; error?: string } // A test notification.
+  | { result: "ok"; error?: string; http_status?: number } // A test notification.
   | { server: string; warnings?: Problem[] }
   | { warnings: Problem[]; answers: string[] };
 
@@ -61,11 +61,10 @@ export function enhanceConnectForm(form: HTMLFormElement): void {
     if ("location" in reply) location.assign(reply.location);
     else if ("problem" in reply) show("failed", describe(reply.problem));
     else if ("result" in reply) {
-      const { error } = reply;
-      show(
-        error ? "failed" : "ok",
-        `Test notification to ${button.value} ${error ? `failed: ${error}` : "delivered"}.`,
-      );
+      const { error, http_status: status } = reply;
+      if (error) show("failed", `Test notification to ${button.value} failed: ${error}.`);
+      else if (status) show("ok", `Test notification sent: ${button.value} answered HTTP ${status}.`);
+      else show("ok", `Test notification to ${button.value} delivered.`);
     } else {
       const warnings = (reply.warnings ?? []).map(describe);
       const heading = "server" in reply ? `Connected to ${reply.server}.` : "Not saved yet.";

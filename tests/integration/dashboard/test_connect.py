@@ -319,7 +319,7 @@ def test_variables_of_the_alerts_guide_apply_to_the_form(tmp_path: Path, hosts: 
         admin = FormUser(serve.link("Admin"))
         assert admin.submit("save", zookeeper=hosts) == "ok"
         admin.wait_for_text("/api/alerts", "webhook")
-        assert admin.post("/api/alerts/notify", {"receiver": "webhook"}) == (200, {"result": "ok"})
+        assert admin.post("/api/alerts/notify", {"receiver": "webhook"}) == (200, {"result": "ok", "http_status": 204})
         assert receiver.heartbeat.wait(TIMEOUT_SECONDS)
         assert receiver.url not in psutil.Process(serve.running()["web"]).environ().values()
 

@@ -17,6 +17,7 @@ from tests.integration.browser.nginx import Nginx
 from tests.support.identity_provider import SECRET, FakeIdentityProvider
 from tests.support.polling import wait_for
 from tests.support.stack import Stack
+from tests.unit.zkbridge.zookeeper.certificates import CertificateAuthority
 
 pytestmark = [pytest.mark.asyncio(loop_scope="module")]
 
@@ -251,4 +252,34 @@ async def test_identity_headers_cannot_be_forged_through_nginx(site: Site, tmp_p
     finally:
         default_nginx.stop()
         auth_nginx.stop()
+        await runner.cleanup()
+
+
+@pytest.mark.parametrize("variable", ["SSL_CERT_FILE", pytest.param("REQUESTS_CA_BUNDLE", marks=pytest.mark.thorough)])
+async def test_provider_with_a_private_ca_is_trusted_and_any_other_is_named(tmp_path: Path, variable: str) -> None:
+    authority = CertificateAuthority(tmp_path)
+    context = authority.server_context("127.0.0.1")
+    provider = FakeIdentityProvider()
+    provider.claims = {"sub": "1", "preferred_username": "ann", "groups": ["staff"]}
+    runner = await provider.start(context)
+    (tmp_path / "secret").write_text(SECRET)
+    stack = Stack("")
+    stack.environment |= {
+        "ZOOSCOPE_URL": f"{stack.origin}/",
+        "ZOOSCOPE_GROUP_ROLES": "staff=viewer",
+        "ZOOSCOPE_OIDC_ISSUER": provider.address,
+        "ZOOSCOPE_OIDC_CLIENT_SECRET_FILE": str(tmp_path / "secret"),
+        variable: str(authority.ca),
+    }
+    try:
+        stack.manage("migrate")
+        stack.launch_web()
+        wait_for("the web process responds", stack.is_responding)
+        async with Site(provider, stack).browser() as browser:
+            (await browser.get("login/oidc", ssl=False)).close()
+            assert await get_identity(browser) == "ann viewer"
+            context.load_cert_chain(*CertificateAuthority(tmp_path, "other").issue("impostor", "127.0.0.1"))
+            assert "unknown issuer" in await get_text(browser, "login/oidc")
+    finally:
+        stack.stop()
         await runner.cleanup()

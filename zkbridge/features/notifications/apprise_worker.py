@@ -2,8 +2,9 @@
 
 The process reads a JSON object with ``addresses`` and the result of `format_for_people` from stdin. ``addresses``
 is a list of Apprise URLs. If there is no title, the process only validates the URLs. It prints an object with
-``failed``, the indexes of the URLs that failed or are unsupported, ``status``, the last HTTP status or 0, and
-``smtp_code``, a mail server's reply to the message or 0. It never prints the URLs, because they contain credentials.
+``failed``, the indexes of the URLs that failed or are unsupported, ``status``, the last HTTP status or 0,
+``smtp_code``, a mail server's reply to the message or 0, and ``tls_error``, why a certificate was rejected or "". It
+never prints the URLs, because they contain credentials.
 
 If the request has ``schema`` and ``parameters``, a URL with another scheme or parameter counts as unsupported.
 """
@@ -11,7 +12,9 @@ If the request has ``schema`` and ``parameters``, a URL with another scheme or p
 import json
 import logging
 import smtplib
+import ssl
 import sys
+from collections.abc import Callable
 from typing import Any
 from urllib.parse import unquote
 
@@ -19,6 +22,8 @@ import apprise
 import requests
 from apprise.plugins import url_to_dict
 from apprise.plugins.pagerduty import NotifyPagerDuty
+
+from zkbridge import trust
 
 
 def is_allowed(url: str, schema: str, parameters: list[str]) -> bool:
@@ -51,6 +56,34 @@ def create_service(url: str, request: dict[str, Any]) -> Any:
     return apprise.Apprise.instantiate({"click": request.get("link"), **parsed, **options}, asset=asset)
 
 
+def hook_tls(errors: list[str]) -> None:
+    """Extend the trust of every TLS connection, and add each certificate error to ``errors``.
+
+    Apprise has no setting for either, and its plugins connect through many libraries.
+    """
+
+    def add_authorities(wrap: Callable[..., Any]) -> Callable[..., Any]:
+        return lambda context, *arguments, **options: wrap(trust.add_authorities(context), *arguments, **options)
+
+    def record_error(handshake: Callable[..., None]) -> Callable[..., None]:
+        def shake_hands(*arguments: Any, **options: Any) -> None:
+            try:
+                handshake(*arguments, **options)
+            except ssl.SSLCertVerificationError as error:
+                errors.append(trust.describe_certificate_error(error))
+                raise
+
+        return shake_hands
+
+    for owner, name, decorate in (
+        (ssl.SSLContext, "wrap_socket", add_authorities),
+        (ssl.SSLContext, "wrap_bio", add_authorities),
+        (ssl.SSLSocket, "do_handshake", record_error),
+        (ssl.SSLObject, "do_handshake", record_error),
+    ):
+        setattr(owner, name, decorate(getattr(owner, name)))
+
+
 def main() -> None:
     logging.disable()
     request = json.load(sys.stdin)
@@ -73,6 +106,8 @@ def main() -> None:
     # Apprise does not report why a delivery failed, but a rejected message must not hold up the others.
     requests.Session.send = send_and_record_status  # type: ignore[method-assign,assignment]
     smtplib.SMTP.data = send_data_and_record_code  # type: ignore[method-assign,assignment]
+    tls_errors = [""]
+    hook_tls(tls_errors)
     failed_indexes = []
     for index, url in enumerate(request["addresses"]):
         service = apprise.Apprise()
@@ -81,7 +116,8 @@ def main() -> None:
             succeeded = bool(service.notify(request["body"], request["title"], request["type"], body_format="text"))
         if not succeeded:
             failed_indexes.append(index)
-    json.dump({"failed": failed_indexes, "status": statuses[-1], "smtp_code": smtp_codes[-1]}, sys.stdout)
+    details = {"status": statuses[-1], "smtp_code": smtp_codes[-1], "tls_error": tls_errors[-1]}
+    json.dump({"failed": failed_indexes, **details}, sys.stdout)
 
 
 if __name__ == "__main__":

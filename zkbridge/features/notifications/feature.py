@@ -16,6 +16,7 @@ from zkbridge.features.notifications.heartbeat import Heartbeat
 from zkbridge.features.notifications.messages import build_test_notification
 from zkbridge.features.notifications.notifier import NotificationConfig, Notifier
 from zkbridge.features.notifications.outbox import Outbox
+from zkbridge.features.notifications.receivers import Failure
 from zkbridge.features.notifications.rule_store import RuleStore
 from zkbridge.protocol import calls
 from zkbridge.protocol.alerts import (
@@ -214,24 +215,27 @@ class NotificationsFeature:
             rule = msgspec.structs.replace(rule, former_names=saved.former_names)
         result = self._monitor.evaluate_rule(name, rule, self._services.clock())
         texts = self._config.route(name, rule.severity, rule) if request.send else {}
-        errors = await asyncio.gather(
+        tests = await asyncio.gather(
             *(self._send_test(receiver, name, rule.severity, text, request.actor) for receiver, text in texts.items())
         )
         messages = [problem.message for problem in result.problems]
-        return RuleTestResult(
-            self._monitor.describe(rule), result.is_current, messages, dict(zip(texts, errors, strict=True))
-        )
+        errors = {receiver: test.error for receiver, test in zip(texts, tests, strict=True)}
+        statuses = {receiver: test.http_status for receiver, test in zip(texts, tests, strict=True) if test.http_status}
+        return RuleTestResult(self._monitor.describe(rule), result.is_current, messages, errors, statuses)
 
     async def _test_receiver(self, request: NotifyReceiver) -> ReceiverTestResult:
         self._check_receiver(request.receiver, "Unknown receiver")
-        return ReceiverTestResult(await self._send_test(request.receiver, "test", "warning", "", request.actor))
+        return await self._send_test(request.receiver, "test", "warning", "", request.actor)
 
-    async def _send_test(self, receiver: str, alert: str, severity: Severity, text: str, user: str) -> str:
-        """Send a test notification. Return the error, or '' if it was delivered."""
+    async def _send_test(
+        self, receiver: str, alert: str, severity: Severity, text: str, user: str
+    ) -> ReceiverTestResult:
         now_ms = self._services.clock()
         notification = build_test_notification(alert, severity, text, self._config.cluster, user, now_ms)
-        failure = await self.notifier.outboxes[receiver].send_test(notification, now_ms)
-        return failure.error if failure is not None else ""
+        result = await self.notifier.outboxes[receiver].send_test(notification, now_ms)
+        if isinstance(result, Failure):
+            return ReceiverTestResult(result.error)
+        return ReceiverTestResult(http_status=result or 0)
 
     def _parse_rule(self, name: str, table: Mapping[str, Any]) -> Rule:
         """Parse a rule. Raise `CommandError` if it is invalid or cannot be used on this cluster."""

@@ -33,6 +33,6 @@ class Heartbeat:
     async def run(self, clock: Callable[[], Ms]) -> None:
         while await self._is_due.wait():
             self._is_due.clear()
-            failure = await send_request("GET", self._url)
-            self.delivery = record_attempt(self.delivery, "the heartbeat URL", failure, clock())
+            result = await send_request("GET", self._url)
+            self.delivery = record_attempt(self.delivery, "the heartbeat URL", result, clock())
             self.changed.send()

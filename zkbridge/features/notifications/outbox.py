@@ -25,7 +25,7 @@ from zkbridge.features.notifications.messages import (
     build_resolution,
     describe_end,
 )
-from zkbridge.features.notifications.receivers import Failure, Receiver, record_attempt
+from zkbridge.features.notifications.receivers import Failure, Receiver, Result, record_attempt
 from zkbridge.model.clock_steps import shift_fields
 from zkbridge.protocol.alerts import Delivery
 from zkbridge.protocol.base import Ms
@@ -173,12 +173,12 @@ class Outbox:
             # Even an attempt that fails may have opened the alert.
             self.alerts[name] = replace(alert, firing=notification, sender="this")
             self.changed.send()
-        failure = await self._send(notification, now_ms)
+        result = await self._send(notification, now_ms)
         # Problems may have begun or ended in the meantime.
         if (current := self.alerts.get(name)) is None:
             pass
-        elif failure is not None:
-            self.alerts[name] = replace(current, rejections=current.rejections + failure.is_rejection)
+        elif isinstance(result, Failure):
+            self.alerts[name] = replace(current, rejections=current.rejections + result.is_rejection)
         elif notification.state == "firing":
             members = {key: sent.get(key, severity) for key, severity in current.members.items()}
             self.alerts[name] = replace(
@@ -187,22 +187,22 @@ class Outbox:
         elif not current.members:
             del self.alerts[name]
         self.changed.send()
-        return failure is None
+        return not isinstance(result, Failure)
 
-    async def send_test(self, notification: Notification, now_ms: Ms) -> Failure | None:
+    async def send_test(self, notification: Notification, now_ms: Ms) -> Result:
         """Try once to deliver a test notification. Its resolution follows like any other."""
-        failure = await self._send(notification, now_ms)
-        if failure is None or not failure.is_rejection:
+        result = await self._send(notification, now_ms)
+        if not (isinstance(result, Failure) and result.is_rejection):
             resolution = build_resolution(notification, "The test has ended", now_ms)
             self.alerts[notification.problem] = Alert(notification, {}, "this", resolution)
             self._wake.set()
         self.changed.send()
-        return failure
+        return result
 
-    async def _send(self, notification: Notification, now_ms: Ms) -> Failure | None:
-        failure = await self.receiver.send(notification)
-        self._delivery = record_attempt(self._delivery, self.receiver.name, failure, now_ms)
-        return failure
+    async def _send(self, notification: Notification, now_ms: Ms) -> Result:
+        result = await self.receiver.send(notification)
+        self._delivery = record_attempt(self._delivery, self.receiver.name, result, now_ms)
+        return result
 
     def _follow(self, alert: Alert, problems: Mapping[str, Problem], now_ms: Ms) -> Alert | None:
         """Return the alert without the members that have ended, or None if there is nothing to tell about it."""

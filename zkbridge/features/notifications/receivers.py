@@ -10,6 +10,7 @@ import functools
 import json
 import logging
 import os
+import ssl
 import subprocess
 import sys
 from collections.abc import Iterable, Sequence
@@ -20,6 +21,7 @@ from typing import NamedTuple, Protocol
 import aiohttp
 from msgspec.structs import replace
 
+from zkbridge import ipc, trust
 from zkbridge.common.alert_rules import RECEIVER_NAME_PATTERN
 from zkbridge.common.clusters import is_valid_url
 from zkbridge.features.notifications.messages import Notification, format_for_people, format_for_webhook
@@ -69,15 +71,20 @@ class Failure(NamedTuple):
     is_rejection: bool = False
 
 
-def record_attempt(previous: Delivery, name: str, failure: Failure | None, now_ms: Ms) -> Delivery:
+# A failure, the HTTP status with which a webhook accepted a request, or None if a service accepted a notification.
+# Any server can answer 200, so a status does not prove that somebody was notified.
+Result = Failure | int | None
+
+
+def record_attempt(previous: Delivery, name: str, result: Result, now_ms: Ms) -> Delivery:
     """Return the delivery state after an attempt, and log it if it has changed."""
-    if failure is None:
+    if not isinstance(result, Failure):
         if previous.state == "failing":
             logger.info("Notifications reach %s again", name)
         return replace(previous, state="ok", since=None)
-    if (previous.state, previous.error) != ("failing", failure.error):
-        logger.warning("Cannot notify %s: %s", name, failure.error)
-    return replace(previous, state="failing", since=previous.since or now_ms, error=failure.error)
+    if (previous.state, previous.error) != ("failing", result.error):
+        logger.warning("Cannot notify %s: %s", name, result.error)
+    return replace(previous, state="failing", since=previous.since or now_ms, error=result.error)
 
 
 class Receiver(Protocol):
@@ -85,7 +92,7 @@ class Receiver(Protocol):
     def name(self) -> str:
         """The name that rules and routes use."""
 
-    async def send(self, notification: Notification) -> Failure | None:
+    async def send(self, notification: Notification) -> Result:
         """Try once to deliver a notification."""
 
 
@@ -96,27 +103,30 @@ class Webhook:
     url: str = field(repr=False)
     name: str = WEBHOOK_NAME
 
-    async def send(self, notification: Notification) -> Failure | None:
+    async def send(self, notification: Notification) -> Failure | int:
         return await send_request("POST", self.url, format_for_webhook(notification))
 
 
-async def send_request(method: str, url: str, body: object = None) -> Failure | None:
+async def send_request(method: str, url: str, body: object = None) -> Failure | int:
     """Send one HTTP request, through the proxy that ``HTTPS_PROXY``, ``HTTP_PROXY`` and ``NO_PROXY`` select."""
     timeout = aiohttp.ClientTimeout(total=WEBHOOK_TIMEOUT_SECONDS)
+    headers = {"User-Agent": "Zooscope"}
+    connector = aiohttp.TCPConnector(ssl=await asyncio.to_thread(_create_ssl_context))
     try:
         async with (
-            aiohttp.ClientSession(timeout=timeout, headers={"User-Agent": "Zooscope"}, trust_env=True) as session,
+            aiohttp.ClientSession(connector=connector, timeout=timeout, headers=headers, trust_env=True) as session,
             session.request(method, url, json=body, allow_redirects=False) as response,
         ):
-            return None if 200 <= response.status < 300 else _describe_status(response.status)
+            return response.status if 200 <= response.status < 300 else _describe_status(response.status)
     except TimeoutError:
         return Failure(f"timed out after {WEBHOOK_TIMEOUT_SECONDS:g} s")
     except aiohttp.ClientHttpProxyError as error:
         return Failure(f"HTTP {error.status} from the proxy")
     except aiohttp.ClientProxyConnectionError:
         return Failure("cannot connect to the proxy")
-    except aiohttp.ClientConnectorCertificateError:
-        return Failure("certificate verification failed")
+    except aiohttp.ClientConnectorCertificateError as error:
+        assert isinstance(error.certificate_error, ssl.SSLCertVerificationError)
+        return Failure(trust.describe_certificate_error(error.certificate_error))
     except aiohttp.ClientSSLError:
         return Failure("TLS handshake failed")
     except aiohttp.ClientConnectorError as error:
@@ -124,6 +134,11 @@ async def send_request(method: str, url: str, body: object = None) -> Failure | 
         return Failure(os.strerror(code).lower() if code and code > 0 else "host not found")
     except (aiohttp.ClientError, OSError, ValueError):
         return Failure("connection lost")
+
+
+@functools.cache
+def _create_ssl_context() -> ssl.SSLContext:
+    return trust.add_authorities(ssl.create_default_context())
 
 
 @dataclass(frozen=True)
@@ -137,7 +152,11 @@ class AppriseReceiver:
         request = {"addresses": [self.url], **format_for_people(notification)}
         try:
             process = await asyncio.create_subprocess_exec(
-                *WORKER_COMMAND, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL
+                *WORKER_COMMAND,
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.DEVNULL,
+                env=ipc.build_child_environment(os.environ),
             )
         except OSError:
             return Failure("Apprise failed to start")
@@ -155,6 +174,8 @@ class AppriseReceiver:
                 await process.wait()
         if not result["failed"]:
             return None
+        if result["tls_error"]:
+            return Failure(result["tls_error"])
         if result["smtp_code"] >= 400:
             return Failure(f"SMTP {result['smtp_code']}", is_rejection=result["smtp_code"] >= 500)
         return _describe_status(result["status"]) if result["status"] >= 400 else Failure("delivery failed")
@@ -245,6 +266,7 @@ def _run_check(request: dict[str, object]) -> list[int]:
         output = subprocess.check_output(
             WORKER_COMMAND,
             input=json.dumps(request),
+            env=ipc.build_child_environment(os.environ),
             stderr=subprocess.DEVNULL,
             text=True,
             timeout=APPRISE_TIMEOUT_SECONDS,

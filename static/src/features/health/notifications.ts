@@ -124,7 +124,9 @@ export class Notifications extends AppComponent {
     const toastId = toasts.add("note", title, "Sending…");
     const outcome = await api.request("POST", "/api/alerts/notify", { body: { receiver }, timeoutMs: TEST_TIMEOUT_MS });
     const error = outcome.ok ? outcome.value.error : outcome.error?.message;
-    toasts.replace(toastId, error ? "problem" : "done", title, error ? `Failed: ${error}` : "Delivered.");
+    const status = outcome.ok ? outcome.value.http_status : 0;
+    const success = status ? `The webhook answered HTTP ${status}.` : "Delivered.";
+    toasts.replace(toastId, error ? "problem" : "done", title, error ? `Failed: ${error}` : success);
   }
 }
 

@@ -298,11 +298,15 @@ function renderTestResult(result: RuleTestResult): TemplateResult {
   // Each receiver maps to an error message, or to "" on success.
   const deliveries = Object.entries(result.deliveries ?? {});
   const failures = deliveries.filter(([, error]) => error);
-  const successCount = deliveries.length - failures.length;
+  const answers = Object.entries(result.http_statuses ?? {});
+  const successCount = deliveries.length - failures.length - answers.length;
   const successMessage = `Test notification delivered to ${pluralize(successCount, "receiver")}.`;
   return html`<div role="status">
     ${note("plain", html`Reports a problem if ${escapeInvisible(result.description)}. ${renderEvaluation(result)}`)}
     ${successCount > 0 ? note("plain", successMessage) : nothing}
+    ${answers.map(([receiver, status]) =>
+      note("plain", html`<b>${escapeInvisible(receiver)}</b> answered HTTP ${status}.`),
+    )}
     ${failures.map(([receiver, error]) =>
       note("problem", html`Delivery to <b>${escapeInvisible(receiver)}</b> failed: ${escapeInvisible(error)}.`),
     )}

@@ -228,7 +228,7 @@ async def test_test_notification_resolves_itself_but_not_a_real_alert(receiver: 
         await run.evaluate(make_problem("disk"))
         receiver.responses = [200, 503]
         test = build_test_notification("disk", "warning", "", "prod", "ann", run.now)
-        assert await run.notifier.outboxes["chat"].send_test(test, run.now) is None
+        assert await run.notifier.outboxes["chat"].send_test(test, run.now) == 200
         await run.drain()
     real, firing, resolved = receiver.received
     assert real["key"] != firing["key"] == resolved["key"]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import ssl
 from email import message_from_bytes
 from email.policy import default
 from pathlib import Path
@@ -13,6 +14,7 @@ from msgspec.structs import replace
 from tests.unit.zkbridge.features.notifications.fake_receiver import SECRET, Receiver
 from tests.unit.zkbridge.zookeeper.certificates import CertificateAuthority
 from zkbridge.features.health.check import Check
+from zkbridge.features.notifications import receivers
 from zkbridge.features.notifications.messages import Notification, build_notification, derive_key, format_for_people
 from zkbridge.features.notifications.receivers import (
     AppriseReceiver,
@@ -34,7 +36,7 @@ def make_notification(message: str = "It is broken.", text: str = "") -> Notific
 
 async def test_webhook_receives_the_documented_fields(receiver: Receiver) -> None:
     notification = make_notification("`/a` is full.", "Ask Ann.")
-    assert await Webhook(receiver.url).send(notification) is None
+    assert await Webhook(receiver.url).send(notification) == 200
     assert receiver.received == [
         {
             "id": notification.id,
@@ -72,11 +74,30 @@ async def test_webhook_gives_up_on_a_stalled_or_absent_server(
     assert await Webhook(receiver.url).send(make_notification()) == Failure("timed out after 0.1 s")
 
 
-async def test_webhook_rejects_an_untrusted_certificate(tmp_path: Path) -> None:
-    context = CertificateAuthority(tmp_path).server_context("127.0.0.1")
-    async with await asyncio.start_server(lambda reader, writer: writer.close(), "127.0.0.1", 0, ssl=context) as server:
-        webhook = Webhook(f"https://127.0.0.1:{server.sockets[0].getsockname()[1]}/")
-        assert await webhook.send(make_notification()) == Failure("certificate verification failed")
+@pytest.mark.parametrize("scheme", ["https", "mmosts"])
+async def test_receivers_trust_the_certificate_file_and_name_other_certificates(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, scheme: str
+) -> None:
+    private = CertificateAuthority(tmp_path, "private")
+    monkeypatch.setenv("SSL_CERT_FILE", str(private.ca))
+    monkeypatch.setattr(receivers, "_create_ssl_context", receivers._create_ssl_context.__wrapped__)
+
+    async def answer(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        await reader.readuntil(b"}")
+        writer.write(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
+        writer.close()
+
+    async def send(context: ssl.SSLContext) -> str:
+        async with await asyncio.start_server(answer, "127.0.0.1", 0, ssl=context) as server:
+            url = f"{scheme}://127.0.0.1:{server.sockets[0].getsockname()[1]}/{'a' * 32}"
+            result = await receivers.create_receiver(url, "chat").send(make_notification())
+        return result.error if isinstance(result, Failure) else ""
+
+    assert await send(private.server_context("127.0.0.1")) == ""
+    assert "unknown issuer" in await send(CertificateAuthority(tmp_path, "other").server_context("127.0.0.1"))
+    mismatch = await send(private.server_context("other.example"))
+    assert "another host" in mismatch
+    assert "127.0.0.1" not in mismatch
 
 
 @pytest.mark.parametrize(
