@@ -28,6 +28,8 @@ RUN /opt/zooscope/bin/pip install --constraint /source/.constraints.txt '/source
 FROM ${PYTHON_IMAGE} AS runtime
 RUN apt-get update && apt-get install --yes --no-install-recommends libgssapi-krb5-2 && rm -rf /var/lib/apt/lists/* \
     && install --directory --owner=65534 --group=65534 --mode=0700 /data
+# The official image has no compiled standard library. Each process would compile it anew, and could not save it.
+RUN python -m compileall -q -x '/(tests?|site-packages)/' "$(python -c 'import sysconfig; print(sysconfig.get_path("stdlib"))')"
 # Zooscope writes only to /data, including the temporary files of uploads.
 ENV PATH=/opt/zooscope/bin:$PATH ZOOSCOPE_HOST=0.0.0.0 ZOOSCOPE_HOME=/data TMPDIR=/data
 # A container's output is a log, which others can often read.
