@@ -200,7 +200,12 @@ def _read_password(file: str) -> str:
         except (OSError, UnicodeDecodeError) as error:
             raise click.ClickException(f"Cannot read the password from {file}: {error}.") from None
     if file == "-" or not sys.stdin.isatty():
-        return sys.stdin.readline(MAX_PASSWORD_LENGTH + 1).removesuffix("\n")
+        if not (line := sys.stdin.readline(MAX_PASSWORD_LENGTH + 1)):
+            raise click.ClickException(
+                "Got no password, because standard input is empty and is not a terminal. Add -it to 'docker exec' or "
+                "'kubectl exec', or use --password-file."
+            )
+        return line.removesuffix("\n")
     password = getpass.getpass("Password: ")
     if password != getpass.getpass("Password (again): "):
         raise click.ClickException("The passwords do not match.")

@@ -39,6 +39,11 @@ def run_users_expecting_error(*args: str, stdin: str = "") -> str:
     return str(error.value)
 
 
+def test_add_without_a_terminal_or_input_says_how_to_get_one() -> None:
+    assert "-it" in run_users_expecting_error("add", "ann")
+    assert "too short" in run_users_expecting_error("add", "ann", stdin="abc\n")
+
+
 def test_add_creates_user_with_password_and_role(tmp_path: Path) -> None:
     assert "operator role" in run_users("add", "ann", "--role", "operator", stdin=f"{PASSWORD}\n")
     file = tmp_path / "password"
