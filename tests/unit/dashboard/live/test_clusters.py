@@ -189,7 +189,7 @@ async def test_reverse_proxy_can_strip_or_keep_the_url_prefix(site: TwoClusters,
     )
     for path, root in (("/", "/zoo"), ("/c/two/", "/zoo/c/two")):
         for request_path in (path, f"/zoo{path}"):
-            assert b'<html lang="en" data-home="/zoo">' in (await get(app, request_path, cookie))[1]
+            assert b'<html lang="en" translate="no" data-home="/zoo">' in (await get(app, request_path, cookie))[1]
             schema = msgspec.json.decode((await get(app, f"{request_path}api/openapi.json"))[1])
             assert f"{root}/api/me" in schema["paths"]
     assert (await get(app, "/zoo", cookie))[0] != 404

@@ -22,6 +22,7 @@ from django.test import AsyncRequestFactory
 from django.urls import URLPattern, URLResolver, get_resolver
 
 from dashboard.accounts import permissions
+from dashboard.accounts.access_links import Role
 from dashboard.accounts.models import ApiToken
 from dashboard.api import api, openapi_view
 from dashboard.audit.models import AuditEntry
@@ -29,12 +30,14 @@ from dashboard.core import csrf
 from dashboard.core.assets import Assets
 from dashboard.core.static_files import StaticFiles
 from dashboard.pages import views
+from tests import ROOT
 from tests.unit.dashboard.support import (
     DEFAULT_CLUSTER,
     Browser,
     FakeHub,
     SignedInUser,
     configure_cluster,
+    create_link,
     parse_sign_in,
     problem,
 )
@@ -275,6 +278,34 @@ async def test_security_headers_are_set(anonymous: Browser, operator: SignedInUs
         assert "no-store" in response["Cache-Control"].split(", ")
         assert "Server" not in response
         assert b"Traceback" not in response.content
+
+
+async def test_pages_with_forms_keep_their_origin_and_pages_with_tokens_send_no_referrer(
+    operator: SignedInUser, hub: FakeHub
+) -> None:
+    """The tag overrides the header, including one from a proxy."""
+    tag = b'<meta name="referrer" content="same-origin">'
+    form_count = 0
+    for route, url in get_sample_urls().items():
+        for browser in (Browser(hub), operator.browser) if not route.startswith("api/") else ():
+            response = await browser.get(url)
+            if "<str:token>" in route:
+                assert (response["Referrer-Policy"], tag in response.content) == ("no-referrer", False), route
+            elif b'method="post"' in response.content or b'id="app" data-base="" data-cluster' in response.content:
+                form_count += 1
+                assert tag in response.content, route
+    assert form_count > 10
+    for role, prefix in ((Role.ADMIN, "/login/link"), (Role.VIEWER, "/invite"), (Role.VIEWER, "/phone")):
+        url = f"{prefix}/{await create_link(role)}"
+        for response in (await Browser(hub).get(f"{url}/mistyped"), await Browser(hub).get(url)):
+            assert b'name="referrer"' not in response.content
+        assert (response.status_code, response["Referrer-Policy"]) == (200, "no-referrer")
+
+
+async def test_live_pages_are_not_translated(operator: SignedInUser) -> None:
+    pages = [(await operator.browser.get(url)).content.decode() for url in ("/", "/znodes", "/phone")]
+    for page in (*pages, (ROOT / "static/recording.html").read_text()):
+        assert re.search(r'<html [^>]*translate="no"', page)
 
 
 def test_deployment_checks_silence_only_the_middleware_that_is_replaced(settings: Any) -> None:
