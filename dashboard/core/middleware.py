@@ -106,6 +106,16 @@ def get_max_body_bytes(path: str) -> int:
     )
 
 
+def _describe_limit(path: str) -> str:
+    max_kib = get_max_body_bytes(path) // 1024
+    if path not in settings.MAX_BODY_BYTES_BY_PATH:
+        return f"Send at most {max_kib:,} KiB."
+    return (
+        f"A value can have at most {max_kib * 3 // 4:,} KiB, or {max_kib // 2:,} KiB if you send it in hex. "
+        "Use an import for a larger one."
+    )
+
+
 @async_only_middleware
 def body_limit_middleware(get_response: Handler) -> Handler:
     """Reject a request without reading its body if the body is too large or has no declared length."""
@@ -119,8 +129,7 @@ def body_limit_middleware(get_response: Handler) -> Handler:
             return errors.error_response(request, "length-required")
         max_bytes = get_max_body_bytes(request.path_info)
         if length > max_bytes:
-            hint = f"Send at most {max_bytes // 1024:,} KiB."
-            error = errors.make_error("too-large", "The request body is too large.", hint)
+            error = errors.make_error("too-large", "The request body is too large.", _describe_limit(request.path_info))
             return errors.error_response(request, error)
         return await get_response(request)
 

@@ -18,6 +18,7 @@ from dashboard.accounts import permissions
 from dashboard.audit.models import AuditEntry
 from dashboard.core import clusters
 from dashboard.core.errors import RequestError, make_error
+from tests.support.results import numbers_in
 from tests.unit.dashboard.support import FakeHub, SignedInUser, problem
 
 ZNODE_URL = "/api/znodes?path=%2Fa"
@@ -457,3 +458,13 @@ async def test_create_rejects_path_too_long_for_a_url(operator: SignedInUser, hu
     assert await audit_entries() == []
     sequential = {"path": "/" + "a" * 15_988, "sequential": True}
     assert problem(await operator.post("/api/znodes", sequential)) == "bad-path"
+
+
+@pytest.mark.usefixtures("readable_parent")
+async def test_refusal_of_a_large_value_states_a_size_that_is_accepted(operator: SignedInUser, hub: FakeHub) -> None:
+    async def create(size_kib: int) -> Any:
+        data = {"encoding": "base64", "value": base64.b64encode(bytes(size_kib * 1024)).decode()}
+        return await operator.post("/api/znodes", {"path": "/a", "data": data})
+
+    limit_kib = numbers_in((await create(1_926)).json()["problem"]["hint"])[0]
+    assert [(await create(size)).status_code for size in (limit_kib, limit_kib + 2)] == [201, 413]
