@@ -187,8 +187,8 @@ def preview_change(
 
 
 def check_connect_string(change: MembershipChange, ensemble: Ensemble, hosts: ConnectString, *, secure: bool) -> str:
-    """Return a warning if ``hosts`` would name no member, or ''. It is no refusal, because they may be aliases."""
-    if not (change.joining or change.leaving):
+    """Return a warning if a removal leaves ``hosts`` without a member, or ''. They may be aliases, so it is allowed."""
+    if not change.leaving:
         return ""
     config = "\n".join(f"server.{spec.id}={format_server_spec(spec)}" for spec in change.after.values())
     addresses = []

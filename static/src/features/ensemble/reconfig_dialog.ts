@@ -70,7 +70,8 @@ export class ReconfigDialog extends Dialog {
     onComplete: ({ draft, outcome }) => {
       // Ignore the response if the user has edited the draft since the request.
       if (draft !== this.draft) return;
-      if (outcome.ok) this.preview = outcome.value;
+      // Without a new preview, what the last one said about each member may no longer be true.
+      this.preview = outcome.ok ? outcome.value : this.preview && { ...this.preview, member_status: {} };
       this.previewError = outcome.error;
       this.isPreviewStale = false;
     },
@@ -79,10 +80,17 @@ export class ReconfigDialog extends Dialog {
   private readonly form = new FormController(this, {
     describe: () => this.draft!.describe(),
     isValid: () => Boolean(this.draft?.hasChanges && this.draft.isValid && !this.isPreviewStale && !this.rejection),
-    send: () =>
-      this.services.api.request("POST", "/api/ensemble/reconfig", {
+    send: async () => {
+      const outcome = await this.services.api.request("POST", "/api/ensemble/reconfig", {
         body: this.draft!.toRequest(),
-      }),
+      });
+      if (!outcome.ok) {
+        // A refusal suggests that the ensemble has changed since the preview.
+        this.isPreviewStale = true;
+        void this.loadPreview.run([this.draft!]);
+      }
+      return outcome;
+    },
     onSuccess: ({ message }) => {
       this.close();
       this.services.toasts.add("done", `${this.draft!.describe()}: done.`, `${message}.`);
@@ -158,8 +166,9 @@ export class ReconfigDialog extends Dialog {
     return this.form.render(fields, { label: draft.describe() });
   }
 
-  private renderPreview(preview: ReconfigPreview): TemplateResult {
+  private renderPreview(preview: ReconfigPreview): unknown {
     if (this.isPreviewStale) return html`<p class="reconfig-loading" aria-live="polite">Loading the preview…</p>`;
+    if (this.previewError) return nothing;
     // The submit button is always in view, so a warning must be too, except while the user types.
     const onAppear = this.draft?.edits.newServer ? undefined : scrollIntoView;
     const warnings = preview.warnings?.map((text) => note("unknown", escapeInvisible(text))) ?? [];

@@ -216,6 +216,26 @@ describe("ReconfigDialog", () => {
     expect(dialog.button("Reconfigure").disabled).toBe(true);
   });
 
+  it.each([
+    ["replaces", { message: "Server 2 is down" }, ["Server 2 is down"]],
+    ["removes", null, []],
+  ])("%s the preview after a refusal", async (_, next, expected) => {
+    const conflict = { problem: { code: "wrong-version", message: "The configuration has changed.", hint: "" } };
+    let isRefused = false;
+    const dialog = await openDialog((request) => {
+      isRefused ||= request.pathname === RECONFIG_URL;
+      if (!isRefused) return undefined;
+      return (next && previewWith(request, next)) ?? [409, conflict];
+    });
+    await editMember(dialog, "Remove server 3");
+    await submit(dialog, "Remove server 3");
+    await advance(dialog, 1);
+    const previews = [...dialog.find("form").querySelectorAll(".reconfig-preview")];
+    expect(previews.map(({ textContent }) => textContent)).toEqual(
+      expected.map((text) => expect.stringContaining(text)),
+    );
+  });
+
   it("refreshes the preview until it is closed", async () => {
     let refused: object | undefined = { code: "would-lose-quorum", message: "Server 1 is down.", hint: "" };
     const dialog = await openDialog((request) => previewWith(request, { refusal: refused }));

@@ -268,3 +268,11 @@ def test_connect_string_is_advised_if_no_member_would_remain(hosts: str, advised
     change = plan_change(THREE_VOTERS, Reconfigure(remove=["1"]))
     warning = check_connect_string(change, ALL_UP, parse_connect_string(hosts), secure=False)
     assert [word for word in warning.split() if ",10." in word] == advised
+
+
+@pytest.mark.parametrize(
+    "request_", [Reconfigure(add=[ServerSpec("4", "10.0.0.4", 2888, 3888, 2181)]), Reconfigure(roles={"3": "observer"})]
+)
+def test_alias_is_no_concern_if_every_member_stays(request_: Reconfigure) -> None:
+    change = plan_change(THREE_VOTERS, request_)
+    assert check_connect_string(change, ALL_UP, parse_connect_string("alias"), secure=False) == ""
