@@ -11,6 +11,7 @@ import time
 from collections.abc import Callable
 
 from zkbridge.features.sessions.topics import (
+    HIDDEN_PATHS_ERROR,
     OWN_SESSION_ERROR,
     SessionTopics,
     describe_fingerprint_change,
@@ -102,11 +103,7 @@ class SessionExpiryCommands:
         """
         session = parse_session_id(request.id)
         if self._hidden.hidden:
-            raise CommandError(
-                "not-permitted",
-                "The session was not expired because it may own znodes that are hidden on this cluster.",
-                "Expire it from a cluster entry that hides no znodes. See 'zooscope docs clusters'.",
-            )
+            raise CommandError(HIDDEN_PATHS_ERROR.code, HIDDEN_PATHS_ERROR.message, HIDDEN_PATHS_ERROR.hint)
         self._client.require_connection()
         # Catch up first, so that the checks include ephemeral znodes that the session has just created.
         await self._sync_mirror()

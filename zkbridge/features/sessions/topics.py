@@ -55,6 +55,11 @@ GROUP_COUNT_WARNING_THRESHOLD = 3
 ORDERS = ("name", "server", "client", "requests", "watches", "ephemeral_count", "expires", "timeout", "newest", "id")
 FILTERS = ("all", "unconnected", "owning", "members")
 
+HIDDEN_PATHS_ERROR = ErrorInfo(
+    "not-permitted",
+    "The session cannot be expired here, because it may own znodes that are hidden on this cluster.",
+    "Expire it from a cluster entry that hides no znodes. See 'zooscope docs clusters'.",
+)
 OWN_SESSION_ERROR = ErrorInfo(
     "invalid-state",
     "This is Zooscope's own session. Expiring it would interrupt live updates for all users.",
@@ -262,7 +267,9 @@ class SessionTopics:
         close_bytes = close_session_bytes(owned, self._chroot)
         is_lower_bound = bool(self._chroot or self._has_hidden_paths or self._tree.unreadable)
         refusal = None
-        if session == self._own_status.session:
+        if self._has_hidden_paths:
+            refusal = HIDDEN_PATHS_ERROR
+        elif session == self._own_status.session:
             refusal = OWN_SESSION_ERROR
         elif close_bytes > self.max_close_bytes:
             refusal = too_large_to_close(close_bytes, is_lower_bound=is_lower_bound)

@@ -112,9 +112,11 @@ export class ExpireDialog extends Dialog {
       const message = html`<p>Session ${id} no longer exists. Its client may have opened a new one.</p>`;
       return messageDialog("Session not found", message, this.close);
     }
+    const refusal = preview?.refusal;
     const fields = html`<h2 id="dialog-title">Expire ${this.sessionLabel}?</h2>
-      ${preview ? renderPreview(this.sessionId, preview) : html`<p>Loading…</p>`} ${this.renderRefusalOrConfirmation()}
-      ${this.wasPreviewStale ? this.renderForceCheckbox() : nothing}`;
+      ${refusal ? note("problem", html`<b>${refusal.message}</b> ${refusal.hint ?? ""}`) : nothing}
+      ${preview ? renderPreview(this.sessionId, preview) : html`<p>Loading…</p>`}
+      ${refusal ? nothing : this.renderConfirmation()} ${this.wasPreviewStale ? this.renderForceCheckbox() : nothing}`;
     return this.form.render(fields, {
       label: ephemeralCount > 0 ? `Expire session and delete ${pluralize(ephemeralCount, "znode")}` : "Expire session",
       destructive: true,
@@ -123,9 +125,7 @@ export class ExpireDialog extends Dialog {
     });
   }
 
-  private renderRefusalOrConfirmation(): unknown {
-    const refusal = this.preview?.refusal;
-    if (refusal) return note("problem", html`<b>${refusal.message}</b> ${refusal.hint ?? ""}`);
+  private renderConfirmation(): unknown {
     if (!this.needsConfirmation) return nothing;
     return textField({
       label: `To confirm, type the last ${CONFIRMATION_LENGTH} characters of the session ID`,
@@ -151,15 +151,15 @@ const MAX_LISTED_ITEMS = 8;
 
 /** Renders what expiring a session would do: the groups that it affects, and the znodes that it deletes. */
 function renderPreview(sessionId: string, preview: ExpiryPreview): TemplateResult {
-  const { warnings = [], close_bytes_is_lower_bound: isTreePartial } = preview;
+  const { warnings = [], refusal, close_bytes_is_lower_bound: isTreePartial } = preview;
   const partialTreeNote = html`<p>
-    Part of the tree is not visible, so it may own more. Zooscope checks the full size with the server before closing
-    the session.
+    Part of the tree is not visible, so it may own more.
+    ${refusal ? nothing : "Zooscope checks the full size with the server before closing the session."}
   </p>`;
   // The backend's first warning always states the number of ephemeral znodes, which `renderDeletions` already shows.
   const otherWarnings = warnings.slice(1);
   return html`${renderImpacts(preview)}
-    <p>Zooscope takes over the session and closes it. You cannot undo this.</p>
+    ${refusal ? nothing : html`<p>Zooscope takes over the session and closes it. You cannot undo this.</p>`}
     ${otherWarnings.length ? html`<p class="sessions-warnings">${otherWarnings.join(" ")}</p>` : nothing}
     ${renderDeletions(preview)} ${isTreePartial ? partialTreeNote : nothing}
     <p class="sessions-identity mono">${describeSession(sessionId, preview)}</p>`;

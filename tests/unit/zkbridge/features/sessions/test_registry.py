@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.support import simulated_cluster
 from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, START_MS, SimulatedCluster
 from zkbridge.features.applications.brief_locks import LOCK_WAIT_MS
 from zkbridge.features.applications.detector import ApplicationDetector
@@ -18,9 +20,11 @@ from zkbridge.features.sessions.ended import RECENT_MS, EndedSessionLog
 from zkbridge.features.sessions.expiry_impact import roles_by_session
 from zkbridge.features.sessions.registry import MAX_REPORT_AGE_MS, RequestRate, SessionRegistry, TrackedSession
 from zkbridge.features.sessions.topics import WatchCounts, describe_fingerprint_change
+from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import ClientConnection, Member, Probe, SessionStatus, format_hex
 from zkbridge.protocol.sessions import EndedSession, ExpiryPreview, Sessions
 from zkbridge.protocol.topics import InvalidTopicError
+from zkbridge.runtime.context import Context
 
 A = 0x100000000000001
 B = 0x200000000000002
@@ -301,6 +305,15 @@ def test_several_znodes_in_one_group_count_as_one_role() -> None:
     detector.refresh(cluster.now)
     roles = roles_by_session(detector.groups())
     assert [(role.group, role.path, role.znodes) for role in roles[A]] == [("/locks", "/locks/n0", 4)]
+
+
+def test_preview_refuses_every_session_if_paths_are_hidden(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(simulated_cluster, "Context", partial(Context, hidden=PathFilter(["/secret"])))
+    cluster = SimulatedCluster(lab=False)
+    cluster.put("/lock", owner=A)
+    refusal = expiry_preview(cluster, A).refusal
+    assert refusal is not None
+    assert refusal.code == "not-permitted"
 
 
 def test_own_session_is_listed_and_cannot_be_expired() -> None:
