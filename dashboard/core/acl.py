@@ -71,7 +71,7 @@ def parse_entry(scheme: str, id: str, perms: str, user: str | None, password: st
         )
     ordered_perms = "".join(letter for letter in PERMISSION_LABELS if letter in perms)
     if user is None and password is None:
-        if scheme == "digest" and not (id.endswith(MASK) or _has_valid_digest(id)):
+        if scheme == "digest" and not (id.endswith(MASK) or has_valid_digest(id)):
             raise InvalidAclError(
                 f"{entry} is not USER:DIGEST, with a hash in base64. With a password in place of the hash, no client "
                 "could authenticate. Give the user and the password separately. On the command line, write "
@@ -90,7 +90,7 @@ def parse_entry(scheme: str, id: str, perms: str, user: str | None, password: st
     return AclEntry(scheme, make_digest_acl_credential(user, password), ordered_perms)
 
 
-def _has_valid_digest(id: str) -> bool:
+def has_valid_digest(id: str) -> bool:
     try:
         return len(base64.b64decode(id.partition(":")[2], validate=True)) >= MIN_DIGEST_BYTES
     except ValueError:
@@ -123,7 +123,7 @@ def _restore_digest(ace: AclEntry, digests: dict[str, set[str]], position: int) 
     if len(candidates) > 1:
         raise InvalidAclError(f"{subject} for a user with several digests in the current ACL. {hint}")
     (digest_id,) = candidates
-    if not _has_valid_digest(digest_id):
+    if not has_valid_digest(digest_id):
         raise InvalidAclError(f"{subject} that ZooKeeper hides from Zooscope. {hint}")
     return AclEntry(ace.scheme, digest_id, ace.perms)
 

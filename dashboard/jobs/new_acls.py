@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Literal, NamedTuple
 
-from dashboard.core.acl import mask_digest
+from dashboard.core.acl import has_valid_digest, mask_digest
 from dashboard.jobs.context import BridgeClient
 from dashboard.jobs.subtree import ZnodeItem, has_hidden_digests, has_masked_digests, is_unknown_acl
 from zkbridge.common.abbreviation import abbreviate, escape_invisible
@@ -20,7 +20,7 @@ MAX_QUOTED_CHARACTERS = 300
 # - "exceeds-parent": A new znode grants more than its parent.
 Exposure = Literal["wider-acl", "exposed", "exceeds-parent"]
 
-Concern = Literal["open", "unchanged", Exposure]
+Concern = Literal["open", "unchanged", "no-digest", Exposure]
 
 _WARNINGS: dict[Concern, str] = {
     "open": "Any client will be able to read and modify {znodes}.",
@@ -28,6 +28,8 @@ _WARNINGS: dict[Concern, str] = {
     "wider-acl": "Overwriting {znodes} sets an ACL that may grant more than the current one: {acl}.",
     "exposed": "The data of {znodes} may be private at the source, and get more readers under this ACL: {acl}.",
     "unchanged": "The current ACL of {znodes} stays, and may be less strict than the source's, which is unavailable.",
+    "no-digest": "The ACL of {znodes} has a digest entry without a hash in base64: {acl}. If that is a password, it is "
+    "stored in plain text, and its user is locked out. Replace it with the digest.",
 }
 
 OUTDATED_DIGEST_WARNING = (
@@ -154,6 +156,12 @@ class AclReview:
 
     def add_inherited(self, path: str, acl: Sequence[AclEntry]) -> None:
         self._inherited.add_acl(acl, path)
+
+    def check_digests(self, path: str, acl: Sequence[AclEntry]) -> None:
+        # Only warn, because a server can have its own provider for the scheme.
+        entries = [ace for ace in acl if ace.scheme == "digest" and not has_valid_digest(ace.id)]
+        if entries := [ace for ace in entries if not _lacks_digests([ace])]:
+            self.add_concern("no-digest", path, entries)
 
     def add_recorded(self, acl: Sequence[AclEntry]) -> None:
         for ace in acl:

@@ -541,8 +541,10 @@ class Transfer(SubtreeOperation):
                 self._summary.inherited_from = self._parent.identity
         elif decision.acl_origin in ("open", "unchanged"):
             self._acls.add_concern(decision.acl_origin, path)
-        elif decision.sets_acl and self._live_source is None:
-            self._acls.add_recorded(acl)
+        elif decision.sets_acl:
+            self._acls.check_digests(path, acl)
+            if self._live_source is None:
+                self._acls.add_recorded(acl)
 
     def _build_step(self, decision: Decision) -> Step:
         action = decision.action

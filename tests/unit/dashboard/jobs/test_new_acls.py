@@ -21,7 +21,7 @@ from zkbridge.protocol.history import DiffPage, ZnodeDiff
 
 OPEN, UNKNOWN = list(OPEN_ACL), list(UNKNOWN_ACL)
 LOCAL = [AclEntry("ip", "127.0.0.1", "cdrwa")]
-OLD, NEW, HIDDEN = ([*LOCAL, AclEntry("digest", f"bob:{digest}", "r")] for digest in ("b2xk", "bmV3", "x"))
+OLD, NEW, HIDDEN = ([*LOCAL, AclEntry("digest", f"bob:{digest}", "r")] for digest in ("b2xk" * 7, "bmV3" * 7, "x"))
 
 
 def make_file(acls: dict[str, list[AclEntry]]) -> bytes:
@@ -225,3 +225,15 @@ async def test_conflict_does_not_leave_other_znodes_with_a_new_acl_and_old_data(
     assert await failure_code(job.run()) == "wrong-version"
     assert [data for data, _, _ in tree.contents("/p").values()] == [b"lost", b""]
     assert (job.report["counts"]["overwrite"], list(job.conflicts), tree.nodes["/p"].acl) == (1, ["a"], LOCAL)
+
+
+@pytest.mark.parametrize("id", ["app:hunter2", "hunter2", "app:hunter2:", "app:hunter2=", f"app:{'A' * 27}="])
+async def test_password_in_place_of_a_digest_is_imported_with_a_warning_that_omits_it(id: str) -> None:
+    tree = make_tree(OPEN)
+    acl = [AclEntry("digest", id, "cdrwa")]
+    job = make_import(tree, make_file({"": acl}), "/p/new")
+    report = (await job.plan()).report
+    assert len(report.get("warnings", ())) == ("hunter2" in id)
+    assert "hunter2" not in str(report)
+    await job.run()
+    assert tree.nodes["/p/new"].acl == acl
