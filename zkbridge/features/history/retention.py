@@ -65,8 +65,11 @@ MAX_KEPT_READABILITY_CHANGES = 100
 # How often expired rows are deleted. Finding them requires a full scan, which is too slow for every maintenance run.
 RETENTION_INTERVAL_MS = 3_600_000
 
+_HAS_DIGEST_ENTRY = """contains(acl, '"digest"')"""
+
 # Deletes the rows up to a zxid. The last state of each existing znode is kept, because later rows build on it.
-# So are the last changes of its readability, from which `past_access` decides who may see the remaining rows.
+# So are the last changes of its readability, from which `past_access` decides who may see the remaining rows, and the
+# change that replaced a first ACL with a digest, which tells `_CLEAR_REPLACED_DIGESTS` when that is due.
 _DELETE_SUPERSEDED = f"""
 DELETE FROM sorted WHERE zxid <= $zxid AND kind <> 'gap' AND rowid NOT IN (
     SELECT unnest([state, creation, acl]) FROM (
@@ -86,6 +89,21 @@ DELETE FROM sorted WHERE zxid <= $zxid AND kind <> 'gap' AND rowid NOT IN (
         QUALIFY readable IS DISTINCT FROM lag(readable) OVER (PARTITION BY parent, name ORDER BY key)
             AND key > max(if(kind = 'deleted', key, -1)) OVER (PARTITION BY parent, name)
     ) GROUP BY parent, name
+    UNION ALL
+    SELECT rowid FROM sorted WHERE zxid <= $zxid AND kind IN ('created', 'acl', 'deleted') AND path_hash IN (
+        SELECT path_hash FROM sorted WHERE kind = 'acl' AND zxid <= $zxid GROUP BY path_hash HAVING count(*) > 1
+    ) QUALIFY lag(if(kind = 'created' AND {_HAS_DIGEST_ENTRY}, sort_key(zxid, number), NULL))
+            OVER (PARTITION BY parent, name ORDER BY zxid, number)
+        = max(if(kind = 'acl', -1, sort_key(zxid, number))) OVER (PARTITION BY parent, name)
+)
+"""
+
+# Clears each ACL with a password digest that was replaced up to a zxid, in the rows that are kept for other reasons.
+_CLEAR_REPLACED_DIGESTS = f"""
+UPDATE sorted SET acl = '' WHERE zxid <= $zxid AND kind IN ({{kinds}}) AND {_HAS_DIGEST_ENTRY} AND rowid IN (
+    SELECT rowid FROM sorted WHERE zxid <= $zxid AND kind IN ('created', 'acl')
+        AND path_hash IN (SELECT path_hash FROM sorted WHERE kind = 'acl' AND zxid <= $zxid)
+    QUALIFY sort_key(zxid, number) < max(sort_key(zxid, number)) OVER (PARTITION BY parent, name)
 )
 """
 
@@ -291,8 +309,12 @@ class Retention:
         ((zxid,),) = database.execute(_SELECT_EXPIRED_ZXID, values).fetchall()
         with self._tables.rewrite_lock:
             expired_count = query_int(database, f"DELETE FROM archive WHERE end_zxid <= {zxid:d}")
-        if zxid > query_int(database, "SELECT zxid FROM pruned"):
+        moves_horizon = zxid > query_int(database, "SELECT zxid FROM pruned")
+        if moves_horizon:
             self._sort_recent(database)
+        with self._tables.rewrite_lock:  # An eviction may have moved the horizon past the replacements long ago.
+            expired_count += _clear_replaced_digests(database, zxid, "'created', 'acl'")
+        if moves_horizon:
             self._prune(database, zxid)
         elif expired_count:
             self._tables.checkpoint(database)
@@ -444,6 +466,7 @@ class Retention:
             ((time_ms,),) = database.execute(_SELECT_HORIZON_TIME, {"zxid": zxid, "now": now_ms}).fetchall()
             for statement in (_DELETE_ORPHANS, _DELETE_SUPERSEDED, _EXPIRE_SUPERSEDED, _DELETE_GAPS):
                 database.execute(statement.format(existing=lifetimes.select_existing(zxid)), {"zxid": zxid})
+            _clear_replaced_digests(database, zxid, "'acl'")  # Their own replacements may just have been deleted.
             database.execute("DELETE FROM lifetimes WHERE deleted_zxid <= ?", [zxid])
             for table in ("counters", "lifetimes"):
                 recorded = f"SELECT DISTINCT path_hash FROM changes WHERE path_hash IN (SELECT path_hash FROM {table})"
@@ -457,3 +480,8 @@ class Retention:
             database.execute("UPDATE pruned SET zxid = ?", [zxid])
         self._tables.checkpoint(database)
         self._tables.sweep_values(database)
+
+
+def _clear_replaced_digests(database: duckdb.DuckDBPyConnection, zxid: int, kinds: str) -> int:
+    ((count,),) = database.execute(_CLEAR_REPLACED_DIGESTS.format(kinds=kinds), {"zxid": zxid}).fetchall()
+    return int(count)

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from tests.unit.zkbridge.features.history.support import NOW, row
 from zkbridge.features.history import change_reader, change_tables, retention
@@ -402,3 +403,32 @@ def test_imported_changes_keep_their_times(store: ChangeStore) -> None:
     store.writer.append([logged, Row(2, GAP_NUMBER, NOW, "gap")], 0)
     store.retention.run_maintenance()
     assert [row.time_ms for row in store.reader.read(ReadChanges("/a")).rows] == [logged.time_ms]
+
+
+@pytest.mark.parametrize("is_evicted", [False, True])
+@pytest.mark.parametrize(("change_count", "denied"), [(1, 1), (3, 1), (3, 3)])
+def test_replaced_digest_is_cleared_when_its_replacement_expires(
+    tmp_path: Path, is_evicted: bool, change_count: int, denied: int
+) -> None:
+    """The znode is created on day 0. Its ACL changes on day 10, and again every 10 days. One denies reading."""
+    day = 0
+    store = ChangeStore(tmp_path, 1 << 30, 30, lambda: (NOW + day * DAY_MS) / 1000, lambda: day * DAY_MS / 1000)
+    store.open()
+    acls = [f'[{{"scheme":"digest","id":"ann:{number}","perms":"r"}}]' for number in range(change_count + 1)]
+    for day in range(65):
+        number, remainder = divmod(day, 10)
+        if number <= change_count and not remainder:
+            change = row(number + 1, "acl" if number else "created", "/a", acl=acls[number], readable=number != denied)
+            store.writer.append([replace(change, time_ms=NOW + day * DAY_MS)], NOW + day * DAY_MS)
+        store.retention.run_maintenance()
+        database = store.retention._database
+        if is_evicted and day == 31:
+            store.retention._sort_recent(database)
+            store.retention._evict(database, change_count + 1)
+        if day in (39, 42, 64):
+            rows = database.execute("SELECT kind, readable, acl FROM changes WHERE name = 'a' ORDER BY zxid").fetchall()
+            assert rows[0] == ("created", True, acls[0] if day < 40 else "")
+            assert [readable for _, readable, _ in rows].count(False) == 1
+            assert rows[-1][2] == acls[-1]
+    assert [acl for *_, acl in rows if acl] == acls[-1:]
+    store.close()
