@@ -57,7 +57,11 @@ def compute_statistics(values: Sequence[float]) -> Statistics:
 
 
 class Summary(msgspec.Struct, frozen=True):
-    """The statistics of one metric across rounds. ``ratio`` is computed per round, not from the medians."""
+    """The statistics of one metric across rounds. ``ratio`` is computed per round, not from the medians.
+
+    Attributes:
+        repetition: The second measurement of a figure that has regressed.
+    """
 
     name: str
     unit: str
@@ -69,6 +73,11 @@ class Summary(msgspec.Struct, frozen=True):
     target: str = ""
     meets_target: bool = True
     has_regressed: bool = False
+    repetition: Summary | None = None
+
+    @property
+    def fails_run(self) -> bool:
+        return (self.repetition or self).has_regressed
 
 
 def evaluate_target(metric: Metric, value: Statistics, ratio: Statistics | None) -> tuple[str, bool]:
@@ -131,7 +140,12 @@ def percentile(values: Sequence[float], fraction: float) -> float:
 
 def format_table(summaries: Sequence[Summary]) -> str:
     rows = [("metric", "median", "min", "max", "baseline", "ratio", "target")]
+    measurements: list[Summary] = []
     for summary in summaries:
+        measurements.append(summary)
+        if summary.repetition is not None:
+            measurements.append(msgspec.structs.replace(summary.repetition, name=f"{summary.name} (measured again)"))
+    for summary in measurements:
         value = summary.value
         baseline = (
             "" if summary.baseline is None else f"{_format_number(summary.baseline.median)} {summary.baseline_name}"

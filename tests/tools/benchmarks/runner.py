@@ -15,6 +15,8 @@ from collections.abc import Callable, Generator, Sequence
 from contextlib import closing
 from types import FrameType
 
+from msgspec.structs import replace
+
 from tests.tools.benchmarks.machine import describe_machine
 from tests.tools.benchmarks.metrics import Metric, Summary, format_table, save_results, summarize
 
@@ -25,7 +27,7 @@ DEFAULT_RUNS = 3
 
 
 def main(parts: dict[str, Part]) -> None:
-    """Run the parts, print the table and save the results. Exit with 1 after a regression or a failed part."""
+    """Run the parts, print the table and save the results. Exit with 1 after a repeated regression or a failed part."""
     text = os.environ.get("RUNS", "").strip() or str(DEFAULT_RUNS)
     if not text.isdecimal() or not 1 <= (runs := int(text)) <= 99:
         raise SystemExit(f"RUNS must be an integer from 1 to 99, not {text!r}.")
@@ -41,8 +43,8 @@ def main(parts: dict[str, Part]) -> None:
     for name, reason in failures.items():
         print(f"FAILED  {name}: {reason}")
     missed_count = sum(not summary.meets_target for summary in summaries)
-    regressed_count = sum(summary.has_regressed for summary in summaries)
-    verdict = f"{missed_count} targets missed, {regressed_count} of them beyond their regression limit."
+    regressed_count = sum(summary.fails_run for summary in summaries)
+    verdict = f"{missed_count} targets missed, {regressed_count} of them beyond their regression limit twice."
     path = save_results(summaries, machine, failures)
     print(f"{'Interrupted. ' * interrupted}{verdict} Medians of {runs}; written to {path}")
     if interrupted:
@@ -51,21 +53,30 @@ def main(parts: dict[str, Part]) -> None:
 
 
 def run_parts(parts: dict[str, Part], runs: int, summaries: list[Summary], failures: dict[str, str]) -> bool:
-    """Run the parts, adding results to ``summaries`` and errors to ``failures``. Return True if interrupted."""
+    """Run the parts, adding results to ``summaries`` and errors to ``failures``. Return True if interrupted.
+
+    A part with a regressed figure runs once more, because one slow moment of the machine can cause that.
+    """
     start = time.monotonic()
+
+    def run_rounds(part: Part, label: str, rounds: list[Sequence[Metric]]) -> None:
+        with closing(part()) as generator:
+            for round_number in range(1, runs + 1):
+                minutes, seconds = divmod(int(time.monotonic() - start), 60)
+                report_progress(f"{label}, round {round_number} of {runs}  ({minutes}:{seconds:02})")
+                metrics = next(generator, None)
+                if metrics is None:
+                    break
+                rounds.append(metrics)
+
     for part_number, (name, part) in enumerate(parts.items(), 1):
+        label = f"[{part_number}/{len(parts)}] {name}"
         rounds: list[Sequence[Metric]] = []
+        repeated_rounds: list[Sequence[Metric]] = []
         try:
-            with closing(part()) as generator:
-                for round_number in range(1, runs + 1):
-                    minutes, seconds = divmod(int(time.monotonic() - start), 60)
-                    report_progress(
-                        f"[{part_number}/{len(parts)}] {name}, round {round_number} of {runs}  ({minutes}:{seconds:02})"
-                    )
-                    metrics = next(generator, None)
-                    if metrics is None:
-                        break
-                    rounds.append(metrics)
+            run_rounds(part, label, rounds)
+            if any(summary.has_regressed for summary in summarize(rounds)):
+                run_rounds(part, f"{label}, again after a regression", repeated_rounds)
         except KeyboardInterrupt:
             report_progress(f"Interrupted during {name}; its processes were stopped.")
             return True
@@ -73,7 +84,11 @@ def run_parts(parts: dict[str, Part], runs: int, summaries: list[Summary], failu
             failures[name] = f"{type(error).__name__}: {error}"
             report_progress(f"  failed: {failures[name]}")
         finally:
-            summaries += summarize(rounds)
+            repetitions = {summary.name: summary for summary in summarize(repeated_rounds)}
+            summaries += [
+                replace(summary, repetition=repetitions.get(summary.name)) if summary.has_regressed else summary
+                for summary in summarize(rounds)
+            ]
     return False
 
 
