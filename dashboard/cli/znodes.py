@@ -84,7 +84,9 @@ def tree(znode: Znode, **filters: object) -> None:
 @options.command("zooscope find /jobs --name 'task-*' --older-than 7d", lists=True)
 @click.argument("znode", type=options.Location(), metavar="[PATH]", default="/")
 @options.name
-@click.option("--data", metavar="TEXT", help="Select znodes whose data contains this text.")
+@click.option(
+    "--data", metavar="TEXT", help="Select znodes whose data contains this text. Compressed values are not searched."
+)
 @options.syntax
 @options.older_than
 @click.option("--min-children", type=click.IntRange(0), metavar="N", help="Select znodes with at least N children.")
@@ -115,6 +117,8 @@ def _find(znode: Znode, filters: Json, write_text: Callable[[list[Json]], None],
             progress.show_line(f"Found {format_count(len(found), 'znode')} so far")
     (write_json if is_json() else write_text)(found)
     warn_if_stale(stale_since)
+    if filters.get("data") and (not found or sys.stderr.isatty()):
+        note("Compressed values are not searched.")
     if omitted_count:
         omitted = format_count(omitted_count, "znode")
         raise click.ClickException(f"The list may be incomplete, because Zooscope cannot read {omitted}.")

@@ -315,7 +315,7 @@ def test_ui_and_api_search_find_the_same_znodes(operator: Page, client: KazooCli
     expect(operator.find(".hit-heading")).to_have_text(["In paths", "In data"])
     user.click(operator.button("Search all data"))
     expect(hits.locator(".hit-path").last).to_have_text(f"{ROOT_PATH}/report")
-    expect(operator.find(".search-status")).to_contain_text("1 in paths, 2 in data. Searched all data.")
+    expect(operator.find(".search-status")).to_contain_text("1 in paths, 2 in data. Searched all data,")
     for _ in range(3):
         user.press("ArrowDown")
     user.press("Enter")

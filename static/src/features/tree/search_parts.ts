@@ -96,7 +96,7 @@ function renderFullDataStatus(search: ZnodeSearch): unknown {
       ><progress aria-label="Searching all data"></progress> ${renderAction("Cancel", () => search.cancelFullData())}`;
   if (fullData.error) return renderError(fullData.error);
   // `partialCount` is the number of znodes whose data could not be read in full.
-  if (fullData.partialCount === 0) return html`<span>Searched all data.</span>`;
+  if (fullData.partialCount === 0) return html`<span>Searched all data, but not inside compressed values.</span>`;
   const znodes = pluralize(fullData.partialCount, "znode");
   const message = `For ${znodes}, only the first ${formatCount(previewBytes)} bytes were searched.`;
   return html`<span>${fullData.isStale ? "The ensemble is unavailable." : "The search timed out."} ${message}</span>`;
