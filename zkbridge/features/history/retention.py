@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import logging
+import math
 from collections.abc import Callable
 from typing import NamedTuple
 
@@ -62,14 +63,16 @@ MIN_ARCHIVE_RATIO = 0.03
 
 MAX_KEPT_READABILITY_CHANGES = 100
 
+# Replaced ACLs are cleared for about this many ACL changes at once. A million can exceed DuckDB's memory limit.
+CLEARING_SLICE_ROWS = 200_000
+
 # How often expired rows are deleted. Finding them requires a full scan, which is too slow for every maintenance run.
 RETENTION_INTERVAL_MS = 3_600_000
 
 _HAS_DIGEST_ENTRY = """contains(acl, '"digest"')"""
 
 # Deletes the rows up to a zxid. The last state of each existing znode is kept, because later rows build on it.
-# So are the last changes of its readability, from which `past_access` decides who may see the remaining rows, and the
-# change that replaced a first ACL with a digest, which tells `_CLEAR_REPLACED_DIGESTS` when that is due.
+# So are the last changes of its readability, from which `past_access` decides who may see the remaining rows.
 _DELETE_SUPERSEDED = f"""
 DELETE FROM sorted WHERE zxid <= $zxid AND kind <> 'gap' AND rowid NOT IN (
     SELECT unnest([state, creation, acl]) FROM (
@@ -89,13 +92,17 @@ DELETE FROM sorted WHERE zxid <= $zxid AND kind <> 'gap' AND rowid NOT IN (
         QUALIFY readable IS DISTINCT FROM lag(readable) OVER (PARTITION BY parent, name ORDER BY key)
             AND key > max(if(kind = 'deleted', key, -1)) OVER (PARTITION BY parent, name)
     ) GROUP BY parent, name
-    UNION ALL
+    {{also_kept}}
+)
+"""
+
+# An eviction also keeps the change that replaced a first ACL with a digest, which says when to clear that ACL.
+_FIRST_REPLACEMENTS = f"""UNION ALL
     SELECT rowid FROM sorted WHERE zxid <= $zxid AND kind IN ('created', 'acl', 'deleted') AND path_hash IN (
         SELECT path_hash FROM sorted WHERE kind = 'acl' AND zxid <= $zxid GROUP BY path_hash HAVING count(*) > 1
     ) QUALIFY lag(if(kind = 'created' AND {_HAS_DIGEST_ENTRY}, sort_key(zxid, number), NULL))
             OVER (PARTITION BY parent, name ORDER BY zxid, number)
         = max(if(kind = 'acl', -1, sort_key(zxid, number))) OVER (PARTITION BY parent, name)
-)
 """
 
 # Clears each ACL with a password digest that was replaced up to a zxid, in the rows that are kept for other reasons.
@@ -103,6 +110,7 @@ _CLEAR_REPLACED_DIGESTS = f"""
 UPDATE sorted SET acl = '' WHERE zxid <= $zxid AND kind IN ({{kinds}}) AND {_HAS_DIGEST_ENTRY} AND rowid IN (
     SELECT rowid FROM sorted WHERE zxid <= $zxid AND kind IN ('created', 'acl')
         AND path_hash IN (SELECT path_hash FROM sorted WHERE kind = 'acl' AND zxid <= $zxid)
+        AND path_hash % $slice_count = $slice
     QUALIFY sort_key(zxid, number) < max(sort_key(zxid, number)) OVER (PARTITION BY parent, name)
 )
 """
@@ -309,16 +317,14 @@ class Retention:
         ((zxid,),) = database.execute(_SELECT_EXPIRED_ZXID, values).fetchall()
         with self._tables.rewrite_lock:
             expired_count = query_int(database, f"DELETE FROM archive WHERE end_zxid <= {zxid:d}")
-        moves_horizon = zxid > query_int(database, "SELECT zxid FROM pruned")
-        if moves_horizon:
+        if zxid > query_int(database, "SELECT zxid FROM pruned"):
             self._sort_recent(database)
-        with self._tables.rewrite_lock:  # An eviction may have moved the horizon past the replacements long ago.
-            expired_count += _clear_replaced_digests(database, zxid, "'created', 'acl'")
-        if moves_horizon:
             self._prune(database, zxid)
         elif expired_count:
             self._tables.checkpoint(database)
             self._tables.sweep_values(database)
+        # This does not depend on the horizon, which an eviction may have moved past the replacements long ago.
+        self._clear_replaced_digests(database, zxid, "'created', 'acl'")
         database.execute(
             "DELETE FROM progress WHERE zxid < ? OR zxid = ? AND time_ms < ?", [zxid, zxid, values["cutoff"]]
         )
@@ -407,7 +413,18 @@ class Retention:
 
     def _evict(self, database: duckdb.DuckDBPyConnection, zxid: int) -> None:
         self._archive(database, zxid)
-        self._prune(database, zxid)
+        self._prune(database, zxid, also_kept=_FIRST_REPLACEMENTS)
+        self._clear_replaced_digests(database, zxid, "'acl'")  # Their own replacements may just have been deleted.
+
+    def _clear_replaced_digests(self, database: duckdb.DuckDBPyConnection, zxid: int, kinds: str) -> None:
+        acl_count = query_int(database, f"SELECT count(*) FROM sorted WHERE kind = 'acl' AND zxid <= {zxid:d}")
+        slice_count = math.ceil(acl_count / CLEARING_SLICE_ROWS)
+        for number in range(slice_count):
+            values = {"zxid": zxid, "slice_count": slice_count, "slice": number}
+            with self._tables.rewrite_lock:
+                ((count,),) = database.execute(_CLEAR_REPLACED_DIGESTS.format(kinds=kinds), values).fetchall()
+            if count:
+                self._tables.checkpoint(database)
 
     def _expire_replaced_values(self, database: duckdb.DuckDBPyConnection) -> bool:
         """Expire the large values that were replaced longest ago. Return False if only current ones are left."""
@@ -458,15 +475,15 @@ class Retention:
         self._tables.checkpoint(database)
         return archive.measure_bytes(database) < size_bytes
 
-    def _prune(self, database: duckdb.DuckDBPyConnection, zxid: int) -> None:
+    def _prune(self, database: duckdb.DuckDBPyConnection, zxid: int, also_kept: str = "") -> None:
         """Move the horizon to ``zxid``: delete the superseded rows up to there, and record a gap."""
         with self._tables.rewrite_lock, transaction(database):
             archive.preserve_restrictions(database, zxid)
             now_ms = int(self._clock() * 1000)
             ((time_ms,),) = database.execute(_SELECT_HORIZON_TIME, {"zxid": zxid, "now": now_ms}).fetchall()
+            existing = lifetimes.select_existing(zxid)
             for statement in (_DELETE_ORPHANS, _DELETE_SUPERSEDED, _EXPIRE_SUPERSEDED, _DELETE_GAPS):
-                database.execute(statement.format(existing=lifetimes.select_existing(zxid)), {"zxid": zxid})
-            _clear_replaced_digests(database, zxid, "'acl'")  # Their own replacements may just have been deleted.
+                database.execute(statement.format(existing=existing, also_kept=also_kept), {"zxid": zxid})
             database.execute("DELETE FROM lifetimes WHERE deleted_zxid <= ?", [zxid])
             for table in ("counters", "lifetimes"):
                 recorded = f"SELECT DISTINCT path_hash FROM changes WHERE path_hash IN (SELECT path_hash FROM {table})"
@@ -480,8 +497,3 @@ class Retention:
             database.execute("UPDATE pruned SET zxid = ?", [zxid])
         self._tables.checkpoint(database)
         self._tables.sweep_values(database)
-
-
-def _clear_replaced_digests(database: duckdb.DuckDBPyConnection, zxid: int, kinds: str) -> int:
-    ((count,),) = database.execute(_CLEAR_REPLACED_DIGESTS.format(kinds=kinds), {"zxid": zxid}).fetchall()
-    return int(count)

@@ -408,9 +408,10 @@ def test_imported_changes_keep_their_times(store: ChangeStore) -> None:
 @pytest.mark.parametrize("is_evicted", [False, True])
 @pytest.mark.parametrize(("change_count", "denied"), [(1, 1), (3, 1), (3, 3)])
 def test_replaced_digest_is_cleared_when_its_replacement_expires(
-    tmp_path: Path, is_evicted: bool, change_count: int, denied: int
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_evicted: bool, change_count: int, denied: int
 ) -> None:
     """The znode is created on day 0. Its ACL changes on day 10, and again every 10 days. One denies reading."""
+    monkeypatch.setattr(retention, "CLEARING_SLICE_ROWS", 1)
     day = 0
     store = ChangeStore(tmp_path, 1 << 30, 30, lambda: (NOW + day * DAY_MS) / 1000, lambda: day * DAY_MS / 1000)
     store.open()
