@@ -75,7 +75,7 @@ def test_add_creates_user_with_password_and_role(tmp_path: Path) -> None:
         ("", PASSWORD, "Invalid username"),
         ("operator", PASSWORD, "reserved for login and invite links"),
         ("viewer-0123456789ab", PASSWORD, "reserved for login and invite links"),
-        ("ann", "", "too short"),
+        ("ann", "\n", "too short"),
     ],
 )
 def test_invalid_username_or_password_is_rejected(name: str, password: str, message: str) -> None:

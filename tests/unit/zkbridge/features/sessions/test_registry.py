@@ -309,9 +309,8 @@ def test_several_znodes_in_one_group_count_as_one_role() -> None:
 
 def test_preview_refuses_every_session_if_paths_are_hidden(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(simulated_cluster, "Context", partial(Context, hidden=PathFilter(["/secret"])))
-    cluster = SimulatedCluster(lab=False)
-    cluster.put("/lock", owner=A)
-    refusal = expiry_preview(cluster, A).refusal
+    cluster = SimulatedCluster().start_nodes(1)
+    refusal = expiry_preview(cluster, cluster.sessions["atlas"]).refusal
     assert refusal is not None
     assert refusal.code == "not-permitted"
 
