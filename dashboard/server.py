@@ -38,6 +38,7 @@ from daphne.endpoints import build_endpoint_description_strings
 from daphne.http_protocol import WebRequest
 from daphne.ws_protocol import WebSocketProtocol
 from django.conf import settings
+from django.db import DatabaseError, connection
 from django.utils.module_loading import import_string
 from twisted.internet import reactor
 from twisted.internet.defer import Deferred, DeferredList
@@ -471,6 +472,13 @@ def raise_open_file_limit() -> int:
     return resource.getrlimit(resource.RLIMIT_NOFILE)[0]
 
 
+def hold_sqlite_open() -> None:
+    """Keep one connection, without which SQLite deletes its shared memory file. A full disk would then stop reads."""
+    if connection.vendor == "sqlite" and os.path.exists(connection.settings_dict["NAME"]):
+        with suppress(DatabaseError), connection.cursor() as cursor:  # Requests report the error.
+            cursor.execute("SELECT count(*) FROM sqlite_master")
+
+
 def main(application_path: str = "dashboard.asgi.application") -> None:
     parser = argparse.ArgumentParser(description="Run the Zooscope web process.")
     parser.add_argument("--host", default="127.0.0.1")
@@ -489,6 +497,7 @@ def main(application_path: str = "dashboard.asgi.application") -> None:
     if options.wait_for_lock:
         with options.wait_for_lock.open() as lock:
             fcntl.flock(lock, fcntl.LOCK_SH)
+    hold_sqlite_open()
 
     # Pending connections can use at most half of the file descriptors.
     server = Server(application, endpoints, min(raise_open_file_limit() // 2, MAX_PENDING_CONNECTIONS))

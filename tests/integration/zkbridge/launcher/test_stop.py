@@ -96,6 +96,7 @@ def stop_and_release(command: Command, hold: Path) -> None:
     assert list_history_processes(hold.parent) == []
     assert "Stopped." in command.output
     assert "Killed process" not in command.output
+    assert "Unauthorized" not in command.output
 
 
 def test_stop_waits_for_starting_history_process_of_killed_bridge(serve: Serve, tmp_path: Path) -> None:
