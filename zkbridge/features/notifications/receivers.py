@@ -72,7 +72,7 @@ class Failure(NamedTuple):
 
 
 # A failure, the HTTP status with which a webhook accepted a request, or None if a service accepted a notification.
-# Any server can answer 200, so a status does not prove that somebody was notified.
+# Any server can answer 200, so a status does not prove that the receiver understood the request.
 Result = Failure | int | None
 
 
