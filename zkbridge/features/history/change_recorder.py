@@ -66,6 +66,7 @@ FLUSH_INTERVAL_SECONDS = 0.5
 HEARTBEAT_INTERVAL_SECONDS = 30.0
 
 RETRY_DELAY_SECONDS = 10.0
+STREAM_POLL_SECONDS = 0.02
 
 # How long a query waits for the latest rows to settle. That takes one batch, unless there is a backlog.
 SETTLE_TIMEOUT_SECONDS = 0.5
@@ -722,7 +723,8 @@ class ChangeRecorder:
                 if asyncio.get_running_loop().time() > self._resume_deadline and not is_tree_behind_stream:
                     await self._wait_for_ensemble()
                     await self._reconcile()
-                    self.reconciled.set()
+                    if not self.has_gap:
+                        self.reconciled.set()
             elif has_tree and self._coverage.last_zxid >= self._tree.zxid:
                 self.reconciled.set()  # The stream has replayed everything since the previous run.
             if self._mirror.is_live and self._state is RecordingState.COMPLETE:
@@ -748,16 +750,20 @@ class ChangeRecorder:
         """
         self._state = RecordingState.RECONCILING
         self.flush()
-        zxid, coverage = self._tree.zxid, self._coverage
-        gap_end_zxid = min(zxid, max(coverage.after_zxid, coverage.lost_zxid)) if self._is_streaming else zxid
+        zxid, coverage, was_streaming = self._tree.zxid, self._coverage, self._is_streaming
+        gap_end_zxid = min(zxid, max(coverage.after_zxid, coverage.lost_zxid)) if was_streaming else zxid
         request = Reconcile(zxid, self._observed_until_ms, gap_end_zxid)
         self._reconciled_zxid = self._applied_zxid = request.zxid
         unlisted = await send_snapshot(self._process, self._tree, self._hidden)
         # The snapshot can include a write whose watch event is still queued. Send the row for that event first, so that
         # the history process does not record the write twice.
         await self.wait_until_settled()
+        has_every_row = not was_streaming or await self._wait_for_stream(coverage)
         self.flush()
         if self._state is RecordingState.COMPLETE:  # The stream has reconnected, and replays what was missing.
+            return
+        if not has_every_row:
+            self._begin_gap()
             return
         response = self._process.send(msgspec.structs.replace(request, unlisted=unlisted))
         self.note_missing_acl((0, 0))
@@ -770,6 +776,18 @@ class ChangeRecorder:
         if await response is None:
             raise ProcessExitedError(PROCESS_EXITED_REASON)
         self._values.on_reconciled()
+
+    async def _wait_for_stream(self, coverage: _StreamCoverage) -> bool:
+        """Wait until the stream has caught up with the tree. Return False if it is interrupted first.
+
+        The tree may show an ACL that was relaxed after the gap. Without its row, it would count from the gap's end.
+        """
+        zxid = self._tree.zxid
+        while coverage.last_zxid < zxid and zxid & 0xFFFFFFFF:  # No transaction has the first zxid of an epoch.
+            if not self._is_streaming or self._coverage is not coverage:
+                return False
+            await asyncio.sleep(STREAM_POLL_SECONDS)
+        return True
 
 
 def _is_finding(change: Change) -> bool:

@@ -93,7 +93,9 @@ SELECT parent, name, czxid, ctime, session, znode_kind, snapshot.readable, last.
         AS is_undeleted,
     coalesce(snapshot.readable AND snapshot.mzxid < exact_mzxid AND exact_mzxid < $zxid, false) AS is_reverted,
     next.kind IS NULL AS is_current,
-    least($gap_end_zxid, next.zxid - 1) AS gap_end_zxid,
+    -- The stream's rows can have been returned to followers before the mirror reported the gap.
+    greatest($gap_end_zxid, least($watermark, $zxid)) AS acl_change_zxid,
+    least(acl_change_zxid, next.zxid - 1) AS gap_end_zxid,
     if(is_current, mzxid, if(czxid < gap_end_zxid, gap_end_zxid, next.zxid - 1)) AS mzxid,
     if(is_current, mtime, next.time_ms) AS mtime,
     if(is_current, snapshot.version, next.version) AS version,
@@ -108,7 +110,7 @@ SELECT parent, name, czxid, ctime, session, znode_kind, snapshot.readable, last.
         OR coalesce(last.existed AND last.aversion NOT IN (-1, snapshot.aversion) AND snapshot.aversion <> -1, false)
     ) AS acl_changed,
     row_number() OVER () + $first_index AS row_index,
-    $gap_end_zxid AS acl_change_zxid, $zxid AS snapshot_zxid, $time_ms AS snapshot_ms, $since_ms AS gap_start_ms
+    $zxid AS snapshot_zxid, $time_ms AS snapshot_ms, $since_ms AS gap_start_ms
 FROM snapshot FULL JOIN last USING (parent, name) LEFT JOIN next USING (parent, name)
 WHERE next.kind IS NULL OR next.kind = 'created' OR (next.kind = 'data' AND czxid < next.zxid)
 """
@@ -127,15 +129,20 @@ UPDATE comparison SET data = NULL, missing = 'over-budget' WHERE row_index IN (
 # unlisted znode may still exist. Each was gone by the end of the gap, or when it or an ancestor was created again.
 _CREATE_DELETIONS = """
 CREATE TEMP TABLE deletions AS
-WITH RECURSIVE deleted AS MATERIALIZED (
-    SELECT row_index, id: md5_number(path(parent, name)), parent_id: if(name = '', NULL, md5_number(parent)),
-        bound: if(is_present, (czxid, ctime), (gap_end_zxid, snapshot_ms))::STRUCT(zxid BIGINT, time_ms BIGINT)
-    FROM comparison ANTI JOIN (
-        SELECT rtrim(path(parent, name), '/') || '/' AS prefix FROM comparison
+WITH RECURSIVE concealed AS (
+    -- The descendants of a path sort between "path/" and "path0". A join by prefix would take quadratic time.
+    SELECT range_start: base || '/', range_end: max(base || '0') OVER (ORDER BY range_start) FROM (
+        SELECT base: rtrim(path(parent, name), '/') FROM comparison
         WHERE (NOT readable OR path(parent, name) IN (SELECT unnest($unlisted::VARCHAR[]))) AND NOT is_new
             AND path(parent, name) IN (SELECT parent FROM comparison)
-    ) ON starts_with(parent || '/', prefix)
-    WHERE existed AND (is_new OR NOT is_present)
+    )
+), deleted AS MATERIALIZED (
+    SELECT row_index, id: md5_number(path(parent, name)), parent_id: if(name = '', NULL, md5_number(parent)),
+        bound: if(is_present, (czxid, ctime), (gap_end_zxid, snapshot_ms))::STRUCT(zxid BIGINT, time_ms BIGINT)
+    FROM comparison WHERE existed AND (is_new OR NOT is_present) AND parent NOT IN (
+        SELECT parent FROM (SELECT DISTINCT parent FROM comparison WHERE existed AND (is_new OR NOT is_present))
+        ASOF JOIN concealed ON parent || '/' >= range_start WHERE parent || '/' < range_end
+    )
 ), ends AS MATERIALIZED (
     -- The deletion of an ancestor can belong to the other side of an interruption. Its successor is in the snapshot.
     FROM deleted UNION ALL FROM (
@@ -179,9 +186,9 @@ _SELECT_RECONCILED_ROWS = (
         is_exact: true, version: 0, session, znode_kind, parent, name, readable, data: if(mzxid = czxid, data, NULL),
         size: if(mzxid = czxid, size, -1), missing: if(mzxid = czxid OR NOT readable, missing, 'overwritten'), aversion
         FROM comparison JOIN {_CREATION_NUMBERS} USING (row_index) WHERE is_new""",
-    # Znodes that were written.
+    # Znodes that were written. Such a row must not lift a restriction, because the ACL may have changed after it.
     f"""SELECT kind: 'data', zxid: mzxid, number: {3 * MIN_RECONCILED_NUMBER} + row_index, time_ms: mtime, version,
-        parent, name, readable, data, missing, size, is_exact: is_current,
+        parent, name, readable: nullif(comparison.readable, true), data, missing, size, is_exact: is_current,
         writes: greatest(1, version::BIGINT - if(is_new, 0, coalesce(old_version, 0)))
         FROM comparison WHERE is_present AND NOT is_undeleted AND mzxid <> czxid AND mzxid > coalesce(old_zxid, -1)
         AND (is_current OR version > if(is_new, 0, coalesce(old_version, 0)))""",

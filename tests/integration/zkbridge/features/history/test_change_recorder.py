@@ -179,7 +179,7 @@ async def test_restore_into_a_later_epoch_is_recorded_whichever_reconnects_first
     for source in sorted(("stream", "mirror"), key=lambda source: source != first):
         if source == "stream":
             harness.is_streaming = True
-            recorder.on_transactions([TransactionGap(2, 0x10)], "", lambda acl: True)
+            recorder.on_transactions([TransactionGap(2, 0x10), Transaction(0x11, 5.0)], "", lambda acl: True)
         else:
             harness.is_live = True
             harness.tree.apply({}, 0x11)
@@ -518,4 +518,18 @@ async def test_write_between_two_acl_changes_is_found_although_no_read_was_denie
     async with asyncio.timeout(TIMEOUT_SECONDS):
         while ("a", b"new", "") not in await harness.read_changes():
             pass
+    await harness.stop()
+
+
+async def test_reconciliation_waits_for_a_stream_that_is_behind_the_tree(tmp_path: Path) -> None:
+    harness = Harness(tmp_path)
+    harness.is_streaming = True
+    harness.tree.apply({}, 9)
+    harness.recorder.on_transactions([TransactionGap(0, 5)], "", lambda acl: True)
+    await until(lambda: not harness.recorder.has_gap)
+    for _ in range(3):  # Each is a round trip to the history process, like those of the reconciliation.
+        assert await harness.read_changes() == []
+    assert not harness.is_complete()
+    harness.is_streaming = False
+    await until(harness.is_complete)
     await harness.stop()

@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterable
 from contextlib import closing
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from tests.support.simulated_history import START_MS, SimulatedHistory
 from zkbridge.features.history.messages import (
     FillMetadata,
+    ReadAccess,
     ReadChanges,
     ReadSubtree,
     Reconcile,
@@ -18,6 +20,7 @@ from zkbridge.features.history.messages import (
     SnapshotChunk,
     ZnodeMetadata,
 )
+from zkbridge.features.history.past_access import read_access
 from zkbridge.model.znode import Znode, name_of, pack, parent_of
 
 
@@ -175,3 +178,43 @@ def test_znode_does_not_get_the_acl_of_its_successor_from_a_fuzzy_snapshot(tmp_p
         history.flush()
         history.store.reconciler.fill_metadata(FillMetadata(1, START_MS, {"/a": ZnodeMetadata('["new"]', 0, "", 0)}))
         assert [znode.acl for znode in history.store.reader.read_subtree(ReadSubtree("/a", (2, 0))).znodes] == [""]
+
+
+@pytest.mark.parametrize("later_kind", ["data", "acl"])
+def test_write_in_a_gap_does_not_reveal_a_child_that_was_deleted_while_private(tmp_path: Path, later_kind: Any) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        history.write("created", "/a", version=0, readable=False)
+        history.write("created", "/a/secret", b"secret", version=0, readable=True)
+        history.flush()
+        rows = [
+            Row(7, 0, START_MS, "deleted", "/a", "secret"),
+            Row(8, 0, START_MS, "acl", "/", "a", version=1, readable=True, acl="[]"),
+            Row(9, 0, START_MS, later_kind, "/", "a", version=2),
+        ]
+        history.store.writer.append(rows, 0)
+        znode = make_znode(1, 9, version=2) if later_kind == "data" else make_znode(1, 4, version=1)
+        reconcile(history, {"/a": znode}, 20, gap_end_zxid=5)
+        (access,) = read_access(history.store.retention._database, ReadAccess([("/a/secret", (2, 0))])).rows
+        assert (access.shows_name, access.shows_value) == (False, False)
+
+
+def test_only_the_descendants_of_unreadable_znodes_are_spared(tmp_path: Path) -> None:
+    parents = ["/a", "/a/b", "/a/c", "/a-b", "/a0"]
+    with closing(SimulatedHistory(tmp_path)) as history:
+        for path in (*parents, *(f"{parent}/child" for parent in parents)):
+            history.write("created", path, version=0)
+        history.flush()
+        znodes = {path: make_znode(czxid) for czxid, path in enumerate(parents, 1)}
+        reconcile(history, znodes, 20, unlisted=["/a", "/a/b"])
+        assert set(read_values(history, 21)) - set(parents) == {"/a/child", "/a/b/child", "/a/c/child"}
+
+
+def test_deletion_is_not_inserted_before_rows_that_were_complete(tmp_path: Path) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        history.write("created", "/gone", version=0)
+        history.zxid = 8
+        history.write("created", "/a", version=0)
+        history.flush()
+        reconcile(history, {"/a": make_znode(9)}, 9, gap_end_zxid=5)
+        rows = history.store.reader.read(ReadChanges("/", recursive=True, after=(9, 0))).rows
+        assert [(row.kind, row.name) for row in rows][-1:] == [("deleted", "gone")]
