@@ -34,7 +34,7 @@ def admin(open_tab: OpenTab, admin_state: StorageState, demo: Demo) -> Page:
 
 
 def list_candidates(client: KazooClient) -> list[str]:
-    return list(client.retry(client.get_children, "/election"))  # On a slow machine, a server can lose its leader.
+    return list(client.retry(client.get_children, "/lab/election"))  # On a slow machine, a server can lose its leader.
 
 
 def wait_for_leader(page: Page, demo: Demo) -> str:

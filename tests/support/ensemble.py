@@ -20,7 +20,7 @@ from kazoo.security import make_acl, make_digest_acl
 
 from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
-from zkbridge.lab.credentials import generate_superuser, set_acl
+from zkbridge.lab.credentials import generate_superuser
 from zkbridge.lab.java import find
 from zkbridge.lab.servers import DEFAULT_HEAP_MB, HOST, EnsemblePlan, plan_ensemble
 from zkbridge.protocol.ensemble import PeerType
@@ -149,7 +149,8 @@ class RunningEnsemble(ManagedService):
     def allow_reconfig(self) -> None:
         """Allow any client to reconfigure the ensemble."""
         acl = [make_acl("world", "anyone", read=True, write=True)]
-        set_acl(self.hosts, self.super_user, "/zookeeper/config", acl)
+        with connected(self.hosts, auth_data=[("digest", self.super_user.credentials)]) as client:
+            client.retry(client.set_acls, "/zookeeper/config", acl)
 
     def start_joining_server(self, role: PeerType = "participant") -> str:
         """Start an additional server that follows the leader but is not yet a member. Return its configuration line."""

@@ -7,14 +7,17 @@ import time
 from pathlib import Path
 from typing import Any
 
+from kazoo.client import KazooClient
 from websockets.exceptions import WebSocketException
 from websockets.sync.client import ClientConnection, unix_connect
 
 from tests.support.ensemble import connected, delete_recursively
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.lab import credentials, description
+from zkbridge.lab.paths import LAB_ROOT, OPEN_ELECTION
 from zkbridge.lab.scenario_cli import ACTIVE_STATES
 from zkbridge.launcher.run_dir import get_socket_dir
+from zkbridge.model.znode import join
 from zkbridge.protocol.classroom import CLASSROOM_PATH
 
 POLL_INTERVAL_SECONDS = 0.1
@@ -34,14 +37,14 @@ class LabReset:
         self._node_count = node_count
         with connected(description.read(run_dir).hosts) as client:
             # Never delete the classroom's znodes, because the classroom feature manages them itself.
-            self._initial_names = {*client.get_children("/"), CLASSROOM_PATH.removeprefix("/")}
+            self._initial_paths = {*_list_top_paths(client), CLASSROOM_PATH}
 
     def delete_new_znodes(self) -> None:
-        """Delete the top-level znodes that tests have created, with their descendants."""
+        """Delete the znodes that tests have created, with their descendants."""
         self.restore_processes()  # A scenario or a workload could still be writing.
         with connected(description.read(self._run_dir).hosts) as client:
             client.add_auth("digest", (self._run_dir / credentials.FILE_NAME).read_text().strip())
-            delete_recursively(client, [f"/{name}" for name in set(client.get_children("/")) - self._initial_names])
+            delete_recursively(client, list(_list_top_paths(client) - self._initial_paths))
 
     def restore_processes(self) -> None:
         """End all scenarios, workloads, classroom sessions and faults, and restore the number of nodes.
@@ -139,6 +142,10 @@ class LabReset:
 
     def _connect(self) -> ClientConnection:
         return unix_connect(str(get_socket_dir(self._run_dir) / "bridge.sock"), max_size=None, max_queue=None)
+
+
+def _list_top_paths(client: KazooClient) -> set[str]:
+    return {join(parent, name) for parent in ("/", LAB_ROOT, OPEN_ELECTION) for name in client.get_children(parent)}
 
 
 def _list_states(diagram: dict[str, Any]) -> dict[str, str]:

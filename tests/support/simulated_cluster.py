@@ -174,13 +174,15 @@ class SimulatedCluster:
         registry. If ``candidate_only`` is true, the node does none of this after creating its election znode.
         """
         queue = self.election_queue()
-        path = self.candidates[node_id] = self.create_sequential("/election", "c_", b"", self.sessions[node_id])
+        path = self.candidates[node_id] = self.create_sequential("/lab/election", "c_", b"", self.sessions[node_id])
         self.report(node_id, "joined", path=path)
         if candidate_only:
             return path
         if queue:
             self.report(node_id, "watching", path=queue[-1])
-            entry = self.create_sequential("/service_registry", "n_", b"http://127.0.0.1:9000", self.sessions[node_id])
+            entry = self.create_sequential(
+                "/lab/service_registry", "n_", b"http://127.0.0.1:9000", self.sessions[node_id]
+            )
             self.registry_entries[node_id] = entry
             self.report(node_id, "registered", path=entry)
         else:
@@ -188,7 +190,7 @@ class SimulatedCluster:
         return path
 
     def election_queue(self) -> list[str]:
-        return [join("/election", name) for name in sorted(self.tree.names("/election"))]
+        return [join("/lab/election", name) for name in sorted(self.tree.names("/lab/election"))]
 
     def expire(self, node_id: str, at: float | None = None, **options: Any) -> list[ChangeEntry]:
         """Expire the node's session, which deletes its znodes in one transaction."""

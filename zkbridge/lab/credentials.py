@@ -4,8 +4,7 @@ Every local user can reach the lab's ports, so each run generates a password for
 ACLs. The password is stored in a file that only the file's owner can read. The bridge and the lab's nodes log in with
 it.
 
-Other clients can read the znodes that the nodes create. They can also create children under any *shared parent*, which
-is a znode with `SHARED_PARENT_ACL`. This lets them take part in the election.
+Other clients can only read the znodes below `zkbridge.lab.paths.LAB_ROOT`.
 
 The servers use the same password to authenticate to each other. The nodes also use it to sign their requests to other
 nodes and to the lab's storage service.
@@ -18,23 +17,20 @@ import hmac
 import logging
 import os
 import secrets
-from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 
 from kazoo.client import KazooClient
-from kazoo.security import ACL, make_acl, make_digest_acl_credential
+from kazoo.security import make_acl, make_digest_acl_credential
 
+from zkbridge.lab.paths import OPEN_ELECTION
+from zkbridge.lab.variants import CHAIN
 from zkbridge.zookeeper.sasl import DigestMd5Exchange
 
 # The name of the credentials file in the run directory. Like a cluster's ``digest_file``, it contains user:password.
 FILE_NAME = "identity"
 
 READ_ONLY_ACL = [make_acl("world", "anyone", read=True)]
-
-# Other clients may create children but not delete them. ZooKeeper checks the delete permission on the parent, so that
-# permission would let a client delete any child. A child is removed only by the superuser or when its session ends.
-SHARED_PARENT_ACL = [make_acl("world", "anyone", read=True, create=True)]
 
 # Other clients may create and delete children of '/', but cannot change its ACL to lock anyone out.
 ROOT_ACL = [make_acl("world", "anyone", read=True, create=True, delete=True)]
@@ -78,36 +74,22 @@ def read_quorum_login(path: Path) -> DigestMd5Exchange:
     return DigestMd5Exchange("server", read(path).partition(":")[2], "zookeeper-quorum", "zk-quorum-sasl-md5")
 
 
-def set_acl(hosts: str, user: SuperUser, path: str, acl: Sequence[ACL]) -> None:
-    """Set the ACL of a znode as the superuser. Connecting blocks for up to `CONNECT_TIMEOUT_SECONDS`."""
+def prepare_tree(hosts: str, user: SuperUser) -> None:
+    """Create a new lab's znodes as the superuser. Connecting blocks for up to `CONNECT_TIMEOUT_SECONDS`."""
     # Keep kazoo's informational messages off the demo's terminal.
     kazoo_logger = logging.getLogger(__name__)
     kazoo_logger.setLevel(logging.WARNING)
     client = KazooClient(hosts, auth_data=[("digest", user.credentials)], logger=kazoo_logger)
     try:
         client.start(CONNECT_TIMEOUT_SECONDS)
-        client.retry(client.set_acls, path, acl)
+        client.retry(client.set_acls, "/", ROOT_ACL)
+        # Anyone may delete an empty child of '/'. These persistent children protect the lab's root from that.
+        for path in (CHAIN.election, CHAIN.registry):
+            client.retry(client.ensure_path, path, READ_ONLY_ACL)
+        client.retry(client.ensure_path, OPEN_ELECTION)
     finally:
         client.stop()
         client.close()
-
-
-def ensure_shared_parent(client: KazooClient, path: str) -> None:
-    """Ensure that ``path`` exists and has `SHARED_PARENT_ACL`.
-
-    If the znode already exists, its ACL is checked. Any client could have deleted the znode while it had no children
-    and recreated it with a different ACL.
-    """
-    if not client.auth_data:
-        client.ensure_path(path)
-        return
-    client.ensure_path(path, SHARED_PARENT_ACL)
-    acl, stat = client.get_acls(path)
-    if stat.ephemeralOwner:  # An ephemeral znode cannot have children.
-        client.delete(path)
-        client.ensure_path(path, SHARED_PARENT_ACL)
-    elif acl != SHARED_PARENT_ACL:
-        client.set_acls(path, SHARED_PARENT_ACL)
 
 
 def sign(secret: str, recipient: str, body: bytes) -> str:

@@ -119,10 +119,8 @@ class Demo(Site):
     async def wait_until_ready(self) -> None:
         """Wait for a quorum, start the nodes, and then wait until the nodes and the bridge are ready."""
         await self._wait_for_servers()
-        await asyncio.gather(
-            self._start_nodes(),
-            asyncio.to_thread(credentials.set_acl, self.ensemble.hosts, self._superuser, "/", credentials.ROOT_ACL),
-        )
+        await asyncio.to_thread(credentials.prepare_tree, self.ensemble.hosts, self._superuser)
+        await self._start_nodes()
         status = await self.wait_until_live()
         self.terminal.print_step("bridge", f"live, {status.znodes} znodes")
 

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import msgspec
 
+from zkbridge.lab.variants import CHAIN
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import Member
 from zkbridge.runtime.context import ClusterProfile
@@ -43,8 +44,8 @@ class LabInfo(msgspec.Struct, frozen=True):
     """The settings of a lab, which do not change while it runs."""
 
     tick_ms: int
-    election: str = "/election"
-    registry: str = "/service_registry"
+    election: str = CHAIN.election
+    registry: str = CHAIN.registry
     max_nodes: int = 0
     has_network_faults: bool = False
 

@@ -6,12 +6,12 @@ A node takes part in a leader election and a service registry, and writes what i
 (`zkbridge.lab.records`). That log can lag behind the tree. For example, a node may have the lowest sequence
 number but not know yet that it is the leader.
 
-Election: every node creates an ephemeral sequential znode /election/c_N, called its candidate. The node with the lowest
-number is the leader, and the others are workers. Each worker watches only its predecessor, so a failure wakes up one
-node. In the 'herd' variant, which uses a separate election, all workers watch the leader (`zkbridge.lab.variants`).
+Election: every node creates an ephemeral sequential znode /lab/election/c_N, called its candidate. The node with the
+lowest number is the leader, and the others are workers. Each worker watches only its predecessor, so a failure wakes up
+one node. In the 'herd' variant, which uses a separate election, all workers watch the leader (`zkbridge.lab.variants`).
 
-Registry: every worker creates an ephemeral znode /service_registry/n_N that holds its address. A node that becomes the
-leader deletes its own entry, watches the registry, and announces itself to the workers (`LeaderListener`).
+Registry: every worker creates an ephemeral znode /lab/service_registry/n_N that holds its address. A node that becomes
+the leader deletes its own entry, watches the registry, and announces itself to the workers (`LeaderListener`).
 
 Storage: the leader writes to a storage service that rejects writes from former leaders (`StorageWriter`).
 
@@ -138,7 +138,7 @@ class LeaderListener:
 def announce_leader(address: str, candidate: str, secret: str = "") -> bool:
     """Announce ``candidate`` as the leader to the worker at ``address``, and return whether it accepted.
 
-    Any client can write an address to the registry, so only loopback addresses are contacted.
+    An admin can write anything to the registry, so only loopback addresses are contacted.
     """
     match = _ADDRESS.fullmatch(address)
     if match is None:
@@ -381,7 +381,7 @@ class Node:
         while True:
             candidates = self.list_in_sequence(self.variant.election)
             if name_of(self.candidate) not in candidates:
-                # Another client deleted the candidate. Rejoin at the end of the line.
+                # An admin deleted the candidate. Rejoin at the end of the line.
                 self.candidate = ""
                 self.is_leader = False
                 self.storage_writer.stop_writing()
@@ -440,7 +440,7 @@ class Node:
         """Reload the workers from the registry. Only the leader watches it."""
         if self.is_leader:
             registry = self.variant.registry
-            credentials.ensure_shared_parent(self.client, registry)
+            self.client.ensure_path(registry)
             self.workers = self.client.get_children(registry, watch=self.on_registry)
             self.record("members", count=len(self.workers))
             self.tasks.lead(self.candidate, self.workers)
@@ -460,7 +460,7 @@ class Node:
         for registry_entry in set(self.workers) - self.notified_workers:
             with contextlib.suppress(NoNodeError):
                 data, _ = self.client.get(join(self.variant.registry, registry_entry))
-                address = data.decode("utf-8", "replace")
+                address = (data or b"").decode("utf-8", "replace")  # kazoo returns None for null data.
                 self.announce_pool.submit(self.announce_to_worker, registry_entry, address, self.candidate)
 
     def announce_to_worker(self, registry_entry: str, address: str, candidate: str) -> None:
@@ -501,7 +501,7 @@ class Node:
                 stat = self.client.exists(join(parent, name))
                 if stat is not None and stat.ephemeralOwner == self.session:
                     return join(parent, name)
-        credentials.ensure_shared_parent(self.client, parent)
+        self.client.ensure_path(parent)
         self.unconfirmed_parents.add(parent)
         path = self.client.create(join(parent, prefix), data, ephemeral=True, sequence=True)
         self.unconfirmed_parents.discard(parent)

@@ -6,6 +6,8 @@ from typing import Literal
 
 import msgspec
 
+from zkbridge.lab.paths import LAB_ROOT
+
 
 class Variant(msgspec.Struct, frozen=True):
     """An election recipe. Each variant has its own election and registry paths, so variants can run side by side."""
@@ -21,9 +23,9 @@ class Variant(msgspec.Struct, frozen=True):
 
 
 # When a node dies, only its successor wakes up.
-CHAIN = Variant("chain", "/election", "/service_registry", "predecessor")
+CHAIN = Variant("chain", f"{LAB_ROOT}/election", f"{LAB_ROOT}/service_registry", "predecessor")
 
 # When the leader dies, all other nodes wake up (the herd effect).
-HERD = Variant("herd", "/election_herd", "/service_registry_herd", "leader")
+HERD = Variant("herd", f"{LAB_ROOT}/election_herd", f"{LAB_ROOT}/service_registry_herd", "leader")
 
 VARIANTS: dict[str, Variant] = {variant.name: variant for variant in (CHAIN, HERD)}

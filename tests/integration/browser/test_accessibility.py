@@ -16,8 +16,8 @@ from tests.integration.browser.demo import Demo
 from tests.integration.browser.page import Page, znode_url
 
 LIVE_PAGES = [
-    "/?znode=%2Felection",
-    "/znodes?znode=%2Fservice_registry",
+    "/?znode=%2Flab%2Felection",
+    "/znodes?znode=%2Flab%2Fservice_registry",
     "/servers",
     "/sessions",
     "/health",
@@ -121,12 +121,12 @@ def test_sign_in_and_error_pages_are_accessible(open_page: OpenPage, demo: Demo)
 
 
 def open_create_dialog(page: Page) -> None:
-    page.open(znode_url("/election"))
+    page.open(znode_url("/lab/election"))
     page.button("Create child…").click()
 
 
 def open_delete_dialog(page: Page) -> None:
-    page.open(znode_url("/election"))
+    page.open(znode_url("/lab/election"))
     page.find(".inspector").get_by_role("button", name="Actions").click()
     page.tab.get_by_role("menuitem", name="Delete").first.click()
 

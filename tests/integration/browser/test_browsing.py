@@ -36,7 +36,7 @@ def test_overview_shows_leader_and_quorum(operator: Page, demo: Demo) -> None:
         "the diagram shows all nodes", lambda: len(operator.nodes_in_state("alive", "leader")) == demo.node_count
     )
     with demo.zookeeper() as client:
-        leader_znode = min(client.get_children("/election"), key=lambda name: int(name[-10:]))
+        leader_znode = min(client.get_children("/lab/election"), key=lambda name: int(name[-10:]))
     leader = operator.wait_until("a node is the leader", operator.leader)
     assert leader_znode in operator.nodes()[leader]["label"]
     expect(operator.row(leader_znode)).to_contain_text(leader)
@@ -143,7 +143,7 @@ def test_deep_link_scrolls_to_znode_after_reload(operator: Page, demo: Demo) -> 
 
 @pytest.mark.thorough
 def test_copy_link_works_without_clipboard_api(operator: Page) -> None:
-    operator.open(znode_url("/election"))
+    operator.open(znode_url("/lab/election"))
     operator.tab.evaluate("""() => {
         Object.defineProperty(navigator, 'clipboard', {value: undefined});
         addEventListener('copy', ({target}) => { window.copied = target.value; });
@@ -199,7 +199,7 @@ MEASURE_ROW_SCRIPT = """(row) => {
 
 @pytest.mark.thorough
 def test_escape_closes_one_layer_at_a_time(operator: Page) -> None:
-    operator.open(znode_url("/election"))
+    operator.open(znode_url("/lab/election"))
     selected = operator.find(".inspector .znode-name", "election")
     expect(selected).to_be_visible()
     press = operator.tab.keyboard.press
@@ -279,17 +279,17 @@ def test_node_actions_are_reachable_by_keyboard(operator: Page) -> None:
 def test_tree_supports_keyboard_navigation(operator: Page) -> None:
     operator.open()
     tree = operator.tab.get_by_role("tree")
-    expect(operator.row("/election")).to_be_visible()
+    expect(operator.row("/lab/election")).to_be_visible()
     tree.focus()
     operator.tab.keyboard.press("Home")
     operator.tab.keyboard.type("elec")
     operator.tab.keyboard.press("Enter")
-    expect(operator.find(".inspector .znode-name")).to_contain_text("/election")
+    expect(operator.find(".inspector .znode-name")).to_contain_text("/lab/election")
     operator.tab.keyboard.press("ArrowRight")
     expect(tree).to_have_attribute("aria-activedescendant", re.compile("tree-line"))
     operator.tab.keyboard.press("ArrowLeft")
     operator.tab.keyboard.press("ArrowLeft")
-    expect(operator.row("/election")).to_have_attribute("aria-expanded", "false")
+    expect(operator.row("/lab/election")).to_have_attribute("aria-expanded", "false")
     assert operator.find(".connection").get_attribute("data-state") == "live", (
         "type-ahead must not trigger a global shortcut"
     )

@@ -30,7 +30,7 @@ def test_diagram_follows_the_znodes_after_a_scenario(name: str, operator: Page, 
 
     def matches_znodes() -> bool:
         with demo.zookeeper() as client:
-            numbers = sorted(int(child[-10:]) for child in client.get_children("/election"))
+            numbers = sorted(int(child[-10:]) for child in client.get_children("/lab/election"))
         expected = [[number, number == numbers[0]] for number in numbers]
         return bool(numbers) and operator.tab.evaluate(READ_LINE_SCRIPT) == expected
 

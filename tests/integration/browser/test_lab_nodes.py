@@ -41,7 +41,7 @@ def test_added_node_appears_in_diagram_tree_and_summary(operator: Page, demo: De
         "a new node is alive", lambda: set(operator.nodes_in_state("alive")) - initial_nodes
     ).pop()
     with demo.zookeeper() as client:
-        newest_znode = max(client.get_children("/election"), key=lambda name: int(name[-10:]))
+        newest_znode = max(client.get_children("/lab/election"), key=lambda name: int(name[-10:]))
     operator.wait_until("the node's label names its znode", lambda: newest_znode in operator.nodes()[new_node]["label"])
     expect(operator.row(newest_znode)).to_contain_text(new_node)
     operator.wait_until("the summary mentions the node", lambda: new_node in operator.headline())
@@ -121,7 +121,7 @@ def test_paused_node_expires_and_rejoins_with_new_znode(operator: Page, demo: De
     assert time.monotonic() - paused_at > SESSION_TIMEOUT_SECONDS / 2
     with demo.zookeeper() as client:
         operator.wait_until(
-            "the node's znode is deleted", lambda: old_znode.group() not in client.get_children("/election")
+            "the node's znode is deleted", lambda: old_znode.group() not in client.get_children("/lab/election")
         )
     operator.run_action(operator.node(name), "Resume")
     operator.wait_until("the node has rejoined", lambda: name in operator.nodes_in_state("alive"))

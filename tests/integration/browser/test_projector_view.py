@@ -140,7 +140,7 @@ def test_diagram_and_ensemble_lane_fit_in_short_windows(operator: Page) -> None:
 
 @pytest.mark.thorough
 def test_inspector_does_not_scroll_horizontally(operator: Page) -> None:
-    for name in ("/?server=1", "/?znode=/election", "/znodes?znode=/election"):
+    for name in ("/?server=1", "/?znode=/lab/election", "/znodes?znode=/lab/election"):
         operator.open(name)
         expect(operator.find(".inspector-body :is(.title, .znode-name)")).to_be_visible()
         body = operator.find(".inspector-body")

@@ -11,6 +11,7 @@ from tests.integration.browser.accessibility import find_accessibility_violation
 from tests.integration.browser.demo import Demo
 from tests.integration.browser.page import Page
 from tests.integration.browser.player import play_to_end, wait_for_step
+from zkbridge.lab import credentials
 
 
 def scenario_row(page: Page, title: str) -> Locator:
@@ -18,12 +19,9 @@ def scenario_row(page: Page, title: str) -> Locator:
 
 
 def read_lab_state(demo: Demo) -> tuple[set[str], int]:
-    """Return the top-level znodes and the number of election candidates.
-
-    /class is ignored, because ZooKeeper deletes that container some time after the last participant leaves.
-    """
+    """Return the children of /lab and the number of election candidates."""
     with demo.zookeeper() as client:
-        return set(client.get_children("/")) - {"class"}, len(client.get_children("/election"))
+        return set(client.get_children("/lab")), len(client.get_children("/lab/election"))
 
 
 def test_scenario_advances_like_slides_and_cleans_up(operator: Page, viewer: Page, demo: Demo) -> None:
@@ -91,8 +89,9 @@ def test_failed_check_ends_the_run_and_offers_to_try_again(operator: Page, demo:
     operator.open("/lab").button("Start: Znode types").click()
     wait_for_step(operator, 1)
     with demo.zookeeper() as client:
-        client.delete("/scenario/worker")
-        client.create("/scenario/worker")  # It is persistent now, so it accepts a child.
+        client.add_auth("digest", credentials.read(demo.run_dir / credentials.FILE_NAME))
+        client.delete("/lab/scenario/worker")
+        client.create("/lab/scenario/worker")  # It is persistent now, so it accepts a child.
     assert play_to_end(operator) == "failure"
     wait_for_step(operator, 3)
     expect(operator.find(".scenario-table tbody th")).to_contain_text("child of an ephemeral znode")

@@ -31,7 +31,7 @@ def open_sessions_page(page: Page, demo: Demo) -> Page:
 def test_sessions_are_listed_with_roles_and_timeouts(operator: Page, demo: Demo) -> None:
     page = open_sessions_page(operator, demo)
     leader_row = page.wait_until(
-        "the leader is listed", lambda: page.find(".sessions-row", "leader of /election")
+        "the leader is listed", lambda: page.find(".sessions-row", "leader of /lab/election")
     ).first
     expect(leader_row).to_contain_text("from leader")
     expect(leader_row).to_contain_text("4 s")
@@ -60,7 +60,7 @@ def test_sessions_are_listed_with_roles_and_timeouts(operator: Page, demo: Demo)
 
 def test_expiring_leader_session_causes_failover_and_reconnect(operator: Page, demo: Demo) -> None:
     page = open_sessions_page(operator, demo)
-    leader_row = page.find(".sessions-row", "leader of /election").first
+    leader_row = page.find(".sessions-row", "leader of /lab/election").first
     name = leader_row.locator(".sessions-name").inner_text()
     leader_row.locator(".sessions-toggle").click()
     old_session_id = page.find(".row-details .mono").first.inner_text()
@@ -79,7 +79,7 @@ def test_expiring_leader_session_causes_failover_and_reconnect(operator: Page, d
     )
     page.wait_until(
         "the successor is the leader",
-        lambda: session_row(page, successor_match[1]).filter(has_text="leader of /election").count(),
+        lambda: session_row(page, successor_match[1]).filter(has_text="leader of /lab/election").count(),
     )
     page.tab.goto(page.base_url + "/")
     # The node may notice the expiry before the bridge does, which changes the wording.
@@ -100,11 +100,11 @@ def test_watches_are_fetched_only_on_request(operator: Page, demo: Demo) -> None
     page.tab.get_by_role("group", name="View", exact=True).get_by_role("button", name="Watches").click()
     assert watch_requests == []
     page.button("List watches").click()
-    expect(page.find(".watch-list")).to_contain_text("/election/c_")
+    expect(page.find(".watch-list")).to_contain_text("/lab/election/c_")
     expect(page.find(".watch-list li").filter(has_text="Zooscope")).to_have_count(1)
     assert len(watch_requests) == 1
     # The servers must report that each candidate except the last is watched by its successor.
-    page.find(".watches-panel .filter-field input").fill("/election/c_")
+    page.find(".watches-panel .filter-field input").fill("/lab/election/c_")
     candidates: list[str] = []
 
     def watched_znodes() -> list[str]:
@@ -113,8 +113,8 @@ def test_watches_are_fetched_only_on_request(operator: Page, demo: Demo) -> None
     def shows_watch_chain() -> bool:
         """Return whether the watch list matches the election. If not, refresh the list: a node may have joined."""
         with demo.zookeeper() as client:
-            client.sync("/election")
-            candidates[:] = sorted(client.get_children("/election"), key=lambda name: int(name[-10:]))
+            client.sync("/lab/election")
+            candidates[:] = sorted(client.get_children("/lab/election"), key=lambda name: int(name[-10:]))
         if watched_znodes() == candidates[:-1]:
             return True
         refresh_button = page.button("Refresh")

@@ -36,7 +36,7 @@ def test_workload_runs_to_completion_and_can_be_cleared(
     expect(operator.find(".workload-check")).to_have_text("300 tasks checked. None was lost or duplicated.")
     expect(overview.find(".load")).to_have_count(0)
     with demo.zookeeper() as client:
-        assert client.exists("/status").numChildren == 300
+        assert client.exists("/lab/status").numChildren == 300
     # The status disappears before the tasks are deleted, so wait for the response too.
     with operator.tab.expect_response(lambda response: response.url.endswith("/api/workload/clear")) as clear_response:
         operator.button("Clear").click()
@@ -44,4 +44,4 @@ def test_workload_runs_to_completion_and_can_be_cleared(
     expect(operator.find(".workload-state")).to_have_count(0)
     with demo.zookeeper() as client:
         client.sync("/")
-        assert [client.get_children(path) for path in ("/tasks", "/assign", "/status")] == [[], [], []]
+        assert [client.get_children(path) for path in ("/lab/tasks", "/lab/assign", "/lab/status")] == [[], [], []]

@@ -39,7 +39,7 @@ STEP_MS = 7_200_000
 
 LATCH = "_c_0a1b2c3d-0a1b-0a1b-0a1b-0a1b2c3d4e5f-latch-"
 
-CHILDREN = "children?path=/election"
+CHILDREN = "children?path=/lab/election"
 TOPICS = ("status", "ensemble", "servers", "health", "security", "groups", "diagram", "sessions", CHILDREN)
 
 
@@ -213,7 +213,7 @@ async def lose_kafka_controller(run: Run) -> None:
 
 
 async def expire_sessions(run: Run) -> None:
-    members = [run.cluster.create_sequential("/election", LATCH, b"", owner) for owner in range(1, 9)]
+    members = [run.cluster.create_sequential("/lab/election", LATCH, b"", owner) for owner in range(1, 9)]
     await run.wait(10)
     for member in members[:6]:
         run.cluster.delete(member)

@@ -115,7 +115,7 @@ def test_reloading_the_tree_invalidates_all_paths_and_groups() -> None:
 
 def test_lab_node_report_invalidates_the_rows_of_the_znodes_it_owns() -> None:
     cluster = SimulatedCluster(lab=True)
-    cluster.put("/election/c_0000000000", owner=0x77)
+    cluster.put("/lab/election/c_0000000000", owner=0x77)
     before = get_revision(cluster, "children?path=%2Felection")
     cluster.report("gaia", "connected", session="0x77", timeout=4000)
     assert get_revision(cluster, "children?path=%2Felection") > before
@@ -304,7 +304,7 @@ def test_burst_of_locks_renders_only_the_retained_summary_entries(monkeypatch: p
 def test_summary_and_timeline_are_empty_outside_the_lab() -> None:
     cluster = SimulatedCluster(lab=False)
     cluster.probe()
-    cluster.put("/election/c_0000000000", owner=0x77)
+    cluster.put("/lab/election/c_0000000000", owner=0x77)
     cluster.advance(5_000)
     assert not (cluster.summary)
     assert not (cluster.timeline.events)

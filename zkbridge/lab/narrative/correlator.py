@@ -26,6 +26,7 @@ from zkbridge.lab.narrative.log import EventKey, EventLog, iter_causes, link_cau
 from zkbridge.lab.narrative.process import Process
 from zkbridge.lab.narrative.types import Event
 from zkbridge.lab.node_names import is_node
+from zkbridge.lab.paths import LAB_ROOT
 from zkbridge.lab.records import TIME_LIMIT, ProcessRecord
 from zkbridge.model.members import MembershipChange
 from zkbridge.model.znode import name_of, parent_of
@@ -244,7 +245,7 @@ class EventCorrelator:
         elif kind == "created" and change.owner and self._is_recognized_member(path):
             cause = ("session", change.owner) if is_node(self.subject_of(change.owner)) else None
             self._log_from_change(ev.MemberJoined, change, cause, ("joined", path))
-        elif change.inferred or path in previous_groups:
+        elif change.inferred or path in previous_groups or (kind, path) == ("created", LAB_ROOT):
             return
         elif kind == "created":
             self._log_from_change(

@@ -21,7 +21,7 @@ from zkbridge.lab.records import ProcessRecord, RecordKind
 from zkbridge.lab.variants import CHAIN
 from zkbridge.model.observations import Member
 from zkbridge.protocol.base import Hex, Message, Ms, Path
-from zkbridge.protocol.editing import WriteResult, ZnodeContents
+from zkbridge.protocol.editing import READ_ONLY_ACL, WriteResult, ZnodeContents
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.groups import Diagram, Groups, Node, NodeState
@@ -237,8 +237,10 @@ class LabDriver:
             return error.code
         return ""
 
-    async def create(self, path: Path, data: bytes = b"", **params: Any) -> WriteResult:
-        return await self._call_typed(WriteResult, "znode.create", path=path, data=_base64(data), **params)
+    async def create(self, path: Path, data: bytes = b"") -> WriteResult:
+        """Create a znode that other clients can only read, and the lab's root if an admin has deleted that."""
+        acl = msgspec.to_builtins(READ_ONLY_ACL)
+        return await self._call_typed(WriteResult, "znode.create", path=path, data=_base64(data), acl=acl, parents=True)
 
     async def set(self, path: Path, data: bytes, version: int = -1) -> WriteResult:
         return await self._call_typed(WriteResult, "znode.set", path=path, data=_base64(data), version=version)

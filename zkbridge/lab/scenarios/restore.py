@@ -11,6 +11,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
+from zkbridge.lab.paths import LAB_ROOT
 from zkbridge.lab.records import LabState
 from zkbridge.lab.scenarios.driver import POLL_INTERVAL_SECONDS, LabDriver, ScenarioError
 from zkbridge.lab.scenarios.watcher import open_watcher
@@ -20,7 +21,7 @@ from zkbridge.protocol.ensemble import SERVING_ROLES, Server
 from zkbridge.protocol.groups import Node
 
 # Scenarios create their znodes under this znode, which exists only while a scenario is running.
-SCENARIO_ROOT: Path = "/scenario"
+SCENARIO_ROOT: Path = f"{LAB_ROOT}/scenario"
 
 # The reset deletes these znodes unless they existed before the scenario started.
 CREATED_PATHS: tuple[Path, ...] = (SCENARIO_ROOT, HERD.election, HERD.registry)
@@ -62,7 +63,7 @@ def find_blocking_problem(driver: LabDriver) -> str:
     unready = [node.name for node in (*driver.nodes("unresponsive", "paused", "starting"), *_joining_nodes(driver))]
     if unready:
         return f"Not ready: {', '.join(unready[:3])}. Wait for starting nodes, and resume or stop the others."
-    if SCENARIO_ROOT.strip("/") in driver.children("/").order:
+    if driver.children(SCENARIO_ROOT).exists:
         return f"The znode {SCENARIO_ROOT} is reserved for scenarios but already exists. Delete or move it."
     return ""
 

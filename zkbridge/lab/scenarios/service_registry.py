@@ -124,7 +124,7 @@ def _get_deletion_time(driver: LabDriver, entry: str) -> float:
 
 async def _read_entry(driver: LabDriver, entry: str, owner: str) -> PicturedZnode:
     path = f"{CHAIN.registry}/{entry}"
-    # Any client can write to the registry, so accept only what a worker writes.
+    # An admin can write anything to the registry, so accept only what a worker writes.
     match = re.fullmatch(rb"http://(127\.0\.0\.1:\d{1,5})", (await driver.read(path)).data)
     if match is None:
         raise ScenarioError(f"{path} does not hold the address of a worker.")

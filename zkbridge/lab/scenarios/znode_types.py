@@ -11,7 +11,7 @@ from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS
 from zkbridge.lab.scenarios.restore import SCENARIO_ROOT
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
 from zkbridge.lab.scenarios.watcher import Watcher, open_watcher
-from zkbridge.protocol.editing import OPEN_ACL
+from zkbridge.protocol.editing import READ_ONLY_ACL
 from zkbridge.protocol.scenarios import Picture, PicturedZnode
 from zkbridge.zookeeper.requests import CreateRequest
 
@@ -85,7 +85,7 @@ async def _create(
     client: Watcher, name: str, kind: Literal["persistent", "ephemeral"], *, sequential: bool = False
 ) -> PicturedZnode:
     path, _ = await client.session.request(
-        CreateRequest(f"{SCENARIO_ROOT}/{name}", b"", OPEN_ACL, kind, sequential=sequential)
+        CreateRequest(f"{SCENARIO_ROOT}/{name}", b"", READ_ONLY_ACL, kind, sequential=sequential)
     )
     return PicturedZnode(
         path, f"{kind} sequential" if sequential else kind, owner="Client" if kind == "ephemeral" else ""

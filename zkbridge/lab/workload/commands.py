@@ -1,8 +1,8 @@
 """Commands that start, stop and clear a workload, and the loop that creates its tasks.
 
 A workload is a series of task znodes that the lab's nodes work on (see `zkbridge.lab.workload.worker`). Its parameters,
-called the spec, are stored in the data of /tasks. The loop rereads the spec and the task count from /tasks at every
-step, so a restarted bridge resumes where the previous one stopped.
+called the spec, are stored in the data of /lab/tasks. The loop rereads the spec and the task count from /lab/tasks at
+every step, so a restarted bridge resumes where the previous one stopped.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ from collections.abc import Mapping, Sequence
 
 import msgspec
 
+from zkbridge.lab.paths import LAB_ROOT
 from zkbridge.lab.workload.model import (
     ASSIGN_PATH,
     MAX_DURATION_SECONDS,
@@ -47,7 +48,6 @@ from zkbridge.zookeeper.requests import (
     DeleteRequest,
     Multi,
     MultiRead,
-    SetAclRequest,
     SetDataRequest,
     Sync,
     ZooKeeperRequest,
@@ -143,9 +143,8 @@ class WorkloadCommands:
             TASKS_PATH: encode_json(spec),
         }
         existing = dict(zip(WORKLOAD_ROOTS, (roots.tasks, roots.assign, roots.status), strict=True))
-        for path, root in existing.items():
-            if root is not None:  # Another client may have created it with a different ACL.
-                await self._client.write(SetAclRequest(self._absolute(path), self._acl, -1))
+        # An admin may have deleted the lab's root. Usually it exists, and this fails.
+        await self._try_commit([CreateRequest(self._absolute(LAB_ROOT), b"", self._acl)])
         await self._commit([self._build_upsert(path, value, existing[path]) for path, value in data.items()])
         self._spec_written.set()
         return WorkloadStarted(task_count, first_number)
@@ -164,8 +163,8 @@ class WorkloadCommands:
     async def clear(self, request: StopWorkload) -> WorkloadStopped:
         """Stop creating tasks and delete the existing ones.
 
-        The three root znodes are kept, which preserves the sequence counter of /tasks. Task numbers are therefore never
-        reused, so a worker that still holds an old task cannot interfere with the next workload.
+        The three root znodes are kept, which preserves the sequence counter of /lab/tasks. Task numbers are therefore
+        never reused, so a worker that still holds an old task cannot interfere with the next workload.
         """
         self._require_visible()
         async with self._lock:
@@ -206,7 +205,7 @@ class WorkloadCommands:
             return None
         count = min(BATCH_SIZE, MAX_PENDING_TASKS - root.num_children, spec.tasks - created_count)
         if spec.rate:
-            # The workload started when its spec was written to /tasks.
+            # The workload started when its spec was written to /lab/tasks.
             elapsed_seconds = time.time() - root.mtime / 1000
             count = min(count, round(elapsed_seconds * spec.rate) - created_count)
         if count > 0:

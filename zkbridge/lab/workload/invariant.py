@@ -2,10 +2,10 @@
 
 A task passes through four locations:
 
-1. Waiting: a znode under /tasks.
-2. Assigned: a znode under /assign/<worker>.
-3. Finished: a result znode under /status.
-4. The ledger: a JSON summary of finished tasks, stored as the data of /status. The leader deletes old result znodes
+1. Waiting: a znode under /lab/tasks.
+2. Assigned: a znode under /lab/assign/<worker>.
+3. Finished: a result znode under /lab/status.
+4. The ledger: a JSON summary of finished tasks, stored as the data of /lab/status. The leader deletes old result znodes
    and adds their task numbers to the ledger.
 
 Moving a task deletes one znode and creates another. The mirror may see these two changes at different times, so a task

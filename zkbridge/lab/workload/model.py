@@ -1,7 +1,8 @@
 """The data model of the demo lab's task queue workload: paths, znode contents and task assignment.
 
-A task is a znode that moves from /tasks/task-N (waiting) to /assign/<worker>/task-N (assigned) to /status/task-N
-(done). Each move is one transaction, so a task is always at exactly one path. See docs/teaching/workload.md.
+A task is a znode that moves from /lab/tasks/task-N (waiting) to /lab/assign/<worker>/task-N (assigned) to
+/lab/status/task-N (done). Each move is one transaction, so a task is always at exactly one path. See
+docs/teaching/workload.md.
 """
 
 from __future__ import annotations
@@ -14,9 +15,11 @@ from typing import Literal, TypeVar
 
 import msgspec
 
-TASKS_PATH = "/tasks"
-ASSIGN_PATH = "/assign"
-STATUS_PATH = "/status"
+from zkbridge.lab.paths import LAB_ROOT
+
+TASKS_PATH = f"{LAB_ROOT}/tasks"
+ASSIGN_PATH = f"{LAB_ROOT}/assign"
+STATUS_PATH = f"{LAB_ROOT}/status"
 WORKLOAD_ROOTS = (TASKS_PATH, ASSIGN_PATH, STATUS_PATH)
 TASK_PREFIX = "task-"
 
@@ -35,7 +38,7 @@ _TASK_NAME = re.compile(r"task-(\d{10})$")
 
 
 class WorkloadSpec(msgspec.Struct, frozen=True, omit_defaults=True):
-    """The requested workload, stored as JSON in /tasks."""
+    """The requested workload, stored as JSON in /lab/tasks."""
 
     run: str = ""
     # The number of the first task. Numbering continues from the previous workload, so no number is reused.
@@ -55,13 +58,13 @@ class Task(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Reassignments(msgspec.Struct, frozen=True):
-    """The JSON data of /assign: the number of tasks that were reassigned because their worker died."""
+    """The JSON data of /lab/assign: the number of tasks that were reassigned because their worker died."""
 
     count: int = 0
 
 
 class CompletedTasks(msgspec.Struct, frozen=True):
-    """The JSON data of /status: the finished tasks whose result znodes have been deleted."""
+    """The JSON data of /lab/status: the finished tasks whose result znodes have been deleted."""
 
     # The number of finished tasks. This field is serialized first, so that it can be read even from truncated data.
     done: int = 0
@@ -86,7 +89,7 @@ class CompletedTasks(msgspec.Struct, frozen=True):
 
 
 class TaskResult(msgspec.Struct, frozen=True):
-    """The JSON data of /status/task-N, which identifies the worker that finished the task.
+    """The JSON data of /lab/status/task-N, which identifies the worker that finished the task.
 
     ``node`` is the name of the worker's process, and ``entry`` is the name of the worker's znode in the registry.
     """

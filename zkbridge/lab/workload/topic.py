@@ -99,7 +99,7 @@ class WorkloadView:
         self._finished_run = ""
         self._started_at: Ms | None = None
         self._last_result_at: Ms | None = None
-        # The zxids of the changes to /tasks for which a report has been created.
+        # The zxids of the changes to /lab/tasks for which a report has been created.
         self._reported_zxids: deque[str] = deque(maxlen=20)
         self._next_refresh_at = 0.0
         self._next_check_at = 0.0
@@ -180,7 +180,7 @@ class WorkloadView:
             self._results_by_entry.setdefault(result.entry, RateCounter()).add(1, change.at)
 
     def _report_spec_change(self, change: Change, previous: WorkloadSpec, current: WorkloadSpec) -> None:
-        """Create a report if a change to /tasks started, stopped or cleared a workload."""
+        """Create a report if a change to /lab/tasks started, stopped or cleared a workload."""
         if change.inferred or change.kind not in ("created", "data") or previous == current:
             return
         if current.run and current.run != previous.run:

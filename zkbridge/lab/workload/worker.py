@@ -260,7 +260,7 @@ class Journal(Protocol):
 
 
 class Worker:
-    """The worker's role: process the tasks under ``/assign/<entry name>``.
+    """The worker's role: process the tasks under ``/lab/assign/<entry name>``.
 
     Call `step` repeatedly.
 

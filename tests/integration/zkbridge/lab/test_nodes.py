@@ -28,9 +28,25 @@ def test_first_node_leads_and_others_watch_their_predecessor(ensemble: RunningEn
     nodes.wait_for_record("atlas", "members")
     wait_for("the leader sees three workers", lambda: nodes.wait_for_record("atlas", "members").count == 3)
     with ensemble.client() as client:
-        entries = client.get_children("/service_registry")
+        entries = client.get_children("/lab/service_registry")
         assert len(entries) == 3
-        assert all(client.get(f"/service_registry/{entry}")[0].startswith(b"http://127.0.0.1:") for entry in entries)
+        assert all(
+            client.get(f"/lab/service_registry/{entry}")[0].startswith(b"http://127.0.0.1:") for entry in entries
+        )
+
+
+@pytest.mark.parametrize(
+    "data", [None, b"", b"\xff" * 500_000, b"http://127.0.0.1:99999"], ids=lambda data: repr(data)[:9]
+)
+def test_leader_survives_any_data_in_the_registry(ensemble: RunningEnsemble, nodes: Nodes, data: bytes | None) -> None:
+    nodes.start_in_order(1)
+    with ensemble.client() as client:
+        client.create("/lab/service_registry/test", data, makepath=True)
+    nodes.start("boreas")
+    leader = nodes.wait_for_record("boreas", "acknowledged").path
+    assert leader == nodes.wait_for_record("atlas", "elected").path
+    nodes.signal("atlas", signal.SIGTERM)
+    assert nodes.processes["atlas"].wait(TIMEOUT_SECONDS) == 0
 
 
 def test_stopped_leader_is_replaced_by_its_successor(ensemble: RunningEnsemble, nodes: Nodes) -> None:

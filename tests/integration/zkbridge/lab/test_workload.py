@@ -228,11 +228,11 @@ async def test_concurrent_starts_do_not_delete_each_others_tasks(ensemble: Runni
 def client(ensemble: RunningEnsemble) -> Iterator[KazooClient]:
     """Create two election candidates, two workers and two tasks. One task is assigned to the first worker."""
     with ensemble.client() as client:
-        client.ensure_path("/election")
-        client.ensure_path("/service_registry")
-        for path in ("/election/c_0000000000", "/election/c_0000000001"):
+        client.ensure_path("/lab/election")
+        client.ensure_path("/lab/service_registry")
+        for path in ("/lab/election/c_0000000000", "/lab/election/c_0000000001"):
             client.create(path, ephemeral=True)
-        for path in ("/service_registry/n_0000000000", "/service_registry/n_0000000001"):
+        for path in ("/lab/service_registry/n_0000000000", "/lab/service_registry/n_0000000001"):
             client.create(path, ephemeral=True)
         client.create(ASSIGN_PATH, encode_json(Reassignments()))
         client.create(STATUS_PATH, encode_json(CompletedTasks()))
@@ -254,9 +254,9 @@ class UnfencedMaster(Master):
 @pytest.mark.parametrize("master_class", [Master, UnfencedMaster])
 def test_deposed_leader_cannot_assign_tasks(client: KazooClient, master_class: type[Master]) -> None:
     records: list[object] = []
-    master = master_class(client, "/election/c_0000000000", lambda *_: None, lambda *fields: records.append(fields))
+    master = master_class(client, "/lab/election/c_0000000000", lambda *_: None, lambda *fields: records.append(fields))
     master.workers = ["n_0000000001"]
-    client.delete("/election/c_0000000000")
+    client.delete("/lab/election/c_0000000000")
     paths = (TASKS_PATH, f"{ASSIGN_PATH}/n_0000000000", ASSIGN_PATH, STATUS_PATH)
     before = [client.get_children(path) for path in paths]
     if master_class is UnfencedMaster:  # The control case: without fencing, a deposed leader does assign tasks.
@@ -270,11 +270,11 @@ def test_deposed_leader_cannot_assign_tasks(client: KazooClient, master_class: t
 
 def test_new_leader_reassigns_the_tasks_of_a_dead_worker(client: KazooClient) -> None:
     records: list[Any] = []
-    master = Master(client, "/election/c_0000000001", lambda *_: None, lambda *fields: records.append(fields))
+    master = Master(client, "/lab/election/c_0000000001", lambda *_: None, lambda *fields: records.append(fields))
     master.workers = ["n_0000000001"]
     while master.step() == BUSY_INTERVAL_SECONDS:
         pass
-    assert records[0] == ("inherited", "/election/c_0000000001", 2)
+    assert records[0] == ("inherited", "/lab/election/c_0000000001", 2)
     assert records[1] == ("reassigned", f"{ASSIGN_PATH}/n_0000000000", 1)
     assert client.get_children(ASSIGN_PATH) == ["n_0000000001"]
     assert client.get_children(TASKS_PATH) == []
@@ -284,7 +284,7 @@ def test_new_leader_reassigns_the_tasks_of_a_dead_worker(client: KazooClient) ->
 @pytest.mark.parametrize("idle", [False, True])
 def test_idle_nodes_ignore_the_workload(client: KazooClient, idle: bool) -> None:
     node = NodeTasks(client, "icarus", lambda *_, **__: None, idle=idle)
-    node.lead("/election/c_0000000001", ["n_0000000001"])
+    node.lead("/lab/election/c_0000000001", ["n_0000000001"])
     done = threading.Event()
     client.get_children(TASKS_PATH, watch=lambda _: done.set())
     assert done.wait(0.5 if idle else 10) is not idle
@@ -300,7 +300,7 @@ class FakeJournal:
 
 
 def make_worker(client: KazooClient, entry: str, journal: FakeJournal) -> Worker:
-    return Worker(client, "icarus", f"/service_registry/{entry}", lambda *_: None, lambda: True, journal)
+    return Worker(client, "icarus", f"/lab/service_registry/{entry}", lambda *_: None, lambda: True, journal)
 
 
 def test_reassigned_task_is_not_completed_by_its_old_worker(client: KazooClient) -> None:
@@ -330,7 +330,7 @@ def test_worker_abandons_its_task_when_its_role_changes(client: KazooClient) -> 
     journal = FakeJournal()
     deadline = time.monotonic() + 0.3
     client.set(f"{ASSIGN_PATH}/n_0000000000/task-0000000000", encode_json(Task(60_000)))
-    entry = "/service_registry/n_0000000000"
+    entry = "/lab/service_registry/n_0000000000"
     worker = Worker(client, "icarus", entry, lambda *_: None, lambda: time.monotonic() < deadline, journal)
     worker.step()
     assert journal.lines == []
@@ -339,7 +339,7 @@ def test_worker_abandons_its_task_when_its_role_changes(client: KazooClient) -> 
 
 def test_unregistered_worker_cannot_complete_tasks(client: KazooClient) -> None:
     journal = FakeJournal()
-    client.delete("/service_registry/n_0000000000")
+    client.delete("/lab/service_registry/n_0000000000")
     make_worker(client, "n_0000000000", journal).step()
     assert ("refused", ["task-0000000000"]) in journal.lines
     assert client.get_children(STATUS_PATH) == []

@@ -9,8 +9,8 @@ from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.lab.credentials import SIGNATURE_HEADER, sign
 from zkbridge.lab.node import LeaderListener, announce_leader
 
-OLD_LEADER = "/election/c_0000000001"
-NEW_LEADER = "/election/c_0000000002"
+OLD_LEADER = "/lab/election/c_0000000001"
+NEW_LEADER = "/lab/election/c_0000000002"
 
 
 @pytest.fixture
@@ -39,7 +39,9 @@ def test_worker_rejects_an_earlier_leader(listener: LeaderListener, announcement
     assert announcements == [NEW_LEADER]
 
 
-@pytest.mark.parametrize("body", [b"", b"/election/c_1", b"c_0000000001", b"/<b>0000000001", b"\xff" * 20, b"/" * 400])
+@pytest.mark.parametrize(
+    "body", [b"", b"/lab/election/c_1", b"c_0000000001", b"/<b>0000000001", b"\xff" * 20, b"/" * 400]
+)
 def test_malformed_announcement_is_rejected(listener: LeaderListener, announcements: list[str], body: bytes) -> None:
     address = listener.address.removeprefix("http://")
     connection = http.client.HTTPConnection(address, timeout=TIMEOUT_SECONDS)

@@ -22,7 +22,7 @@ from zkbridge.launcher.supervisor import Program
 from zkbridge.protocol.base import CommandError
 
 
-def encode_write(token: int, actor: str = "atlas", election: str = "/election") -> bytes:
+def encode_write(token: int, actor: str = "atlas", election: str = "/lab/election") -> bytes:
     return msgspec.json.encode(
         {"election": election, "candidate": f"{election}/c_1", "token": hex(token), "actor": actor}
     )
@@ -49,7 +49,7 @@ def test_writes_with_an_older_token_are_rejected(tokens: list[int]) -> None:
 def test_tokens_are_tracked_per_election_for_a_limited_number_of_elections() -> None:
     storage = Storage(lambda record: None)
     assert storage.write(encode_write(9))[0] == 200
-    assert storage.write(encode_write(3, election="/election_herd"))[0] == 200
+    assert storage.write(encode_write(3, election="/lab/election_herd"))[0] == 200
     assert storage.write(encode_write(8))[0] == 409
     for number in range(MAX_ELECTIONS):
         storage.write(encode_write(1, election=f"/e{number}"))
@@ -91,22 +91,24 @@ def test_late_write_from_a_replaced_leader_is_rejected(
         rejections.append((token, newer_token))
         rejected.set()
 
-    old_leader = StorageWriter(address, "atlas", "/election", on_rejected)
+    old_leader = StorageWriter(address, "atlas", "/lab/election", on_rejected)
     old_leader.start()
     storage.write(encode_write(7, "boreas"))
-    old_leader.start_writing("/election/c_1", "0x5")
-    assert old_leader.is_writing_as("/election/c_1")
-    assert not old_leader.is_writing_as("/election/c_2")
+    old_leader.start_writing("/lab/election/c_1", "0x5")
+    assert old_leader.is_writing_as("/lab/election/c_1")
+    assert not old_leader.is_writing_as("/lab/election/c_2")
     old_leader.stop_writing()  # The work unit has already started, so its write is still sent.
     assert rejected.wait(TIMEOUT_SECONDS)
-    assert rejections == [(("/election/c_1", "0x5"), "0x7")]
-    assert storage.values["/election"].actor == "boreas"
-    assert not old_leader.is_writing_as("/election/c_1")
+    assert rejections == [(("/lab/election/c_1", "0x5"), "0x7")]
+    assert storage.values["/lab/election"].actor == "boreas"
+    assert not old_leader.is_writing_as("/lab/election/c_1")
 
 
 def test_connection_failure_is_not_treated_as_a_rejected_write() -> None:
     assert (
-        StorageWriter("127.0.0.1:1", "atlas", "/election", lambda token, newer_token: None)._write(("/e/c_1", "0x1"))
+        StorageWriter("127.0.0.1:1", "atlas", "/lab/election", lambda token, newer_token: None)._write(
+            ("/e/c_1", "0x1")
+        )
         == ""
     )
 
@@ -131,13 +133,18 @@ def test_restarted_storage_remembers_the_highest_tokens() -> None:
     """The tokens are restored, so that a paused leader cannot overwrite its successor's value after the restart."""
     records: list[ProcessRecord] = []
     first = Storage(records.append)
-    for token, election in ((7, "/election"), (9, "/election"), (8, "/election"), (3, "/election_herd")):
+    for token, election in (
+        (7, "/lab/election"),
+        (9, "/lab/election"),
+        (8, "/lab/election"),
+        (3, "/lab/election_herd"),
+    ):
         first.write(encode_write(token, election=election))
     restarted = Storage(records.append)
     restarted.restore(records)
     assert {election: stored.token for election, stored in restarted.values.items()} == {
-        "/election": 9,
-        "/election_herd": 3,
+        "/lab/election": 9,
+        "/lab/election_herd": 3,
     }
     assert restarted.write(encode_write(8))[0] == 409
     assert restarted.write(encode_write(9))[0] == 200

@@ -18,7 +18,7 @@ from tests.support.cli import Command
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import LiveClient
 from tests.support.timeouts import TIMEOUT_SECONDS
-from zkbridge.lab import description
+from zkbridge.lab import credentials, description
 
 pytestmark = pytest.mark.ensemble
 
@@ -98,7 +98,7 @@ async def test_changes_name_the_node_that_made_them(
 
         await browser.until(
             "the node has joined the election",
-            lambda: any("/election/" in path for _, path in list_changes_by_new_node()),
+            lambda: any("/lab/election/" in path for _, path in list_changes_by_new_node()),
         )
         assert (await post(operator, f"/api/nodes/{response['id']}/stop"))[0] == 200
         await browser.until(
@@ -108,12 +108,13 @@ async def test_changes_name_the_node_that_made_them(
 
 async def test_diagram_shows_the_watch_of_an_external_client(demo: Command, viewer: SignedInUser) -> None:
     """The client is last in the election, but it watches the leader rather than the preceding candidate."""
-    client = KazooClient(description.read(demo.path).hosts)
+    identity = credentials.read(demo.path / credentials.FILE_NAME)
+    client = KazooClient(description.read(demo.path).hosts, auth_data=[("digest", identity)])
     async with LiveClient(viewer, "status", "diagram") as browser:
         first = (await wait_for_leader(browser))["leader"]
         await asyncio.to_thread(client.start, TIMEOUT_SECONDS)
         try:
-            path = await asyncio.to_thread(client.create, "/election/c_", ephemeral=True, sequence=True)
+            path = await asyncio.to_thread(client.create, "/lab/election/c_", ephemeral=True, sequence=True)
 
             def get_client_node() -> dict[str, Any]:
                 nodes = browser.values["diagram"]["nodes"].values()

@@ -1,4 +1,4 @@
-"""Test that other local users can read a demo's znodes and join its election, but cannot tamper with the demo."""
+"""Test that other local users can read the lab's znodes and use all other paths, but cannot tamper with the demo."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from typing import Any
 import psutil
 import pytest
 from kazoo.client import KazooClient
-from kazoo.exceptions import NoAuthError, NoNodeError
+from kazoo.exceptions import NoAuthError, NoNodeError, NotEmptyError
 from kazoo.security import make_acl
 
 from tests.support.cli import Command
@@ -54,28 +54,31 @@ def is_denied(operation: Any, *arguments: Any, **options: Any) -> bool:
 
 def test_anonymous_client_cannot_modify_the_lab(demo: Command, operator: SignedInUser, anonymous: KazooClient) -> None:
     assert operator.post("/api/workload", {"tasks": 40, "task_duration_ms": 500})[0] in (200, 201)
-    roots = ("/election", "/service_registry", "/tasks", "/assign", "/status")
     wait_for(
         "workers have tasks",
-        lambda: any(name.startswith("task-") for name in map(_basename, list_descendants(anonymous, "/assign"))),
+        lambda: any(name.startswith("task-") for name in map(_basename, list_descendants(anonymous, "/lab/assign"))),
     )
-    lab_paths = [path for top in roots for path in (top, *list_descendants(anonymous, top))]
+    lab_paths = ["/lab", *list_descendants(anonymous, "/lab")]
     assert len(lab_paths) > 10
     for path in lab_paths:
         # A task can move at any time, so its znode may be gone.
         with contextlib.suppress(NoNodeError) if "task-" in path else contextlib.nullcontext():
             assert is_denied(anonymous.set, path, b"mine"), path
             assert is_denied(anonymous.set_acls, path, PRIVATE_ACL), path
-        if path not in roots:
+            assert is_denied(anonymous.create, f"{path}/mine"), path
+        if path != "/lab":
             assert is_denied(anonymous.delete, path), path
+    with pytest.raises(NotEmptyError):
+        anonymous.delete("/lab")
     assert is_denied(anonymous.set_acls, "/", PRIVATE_ACL)
     assert is_denied(anonymous.reconfig, joining=None, leaving="1", new_members=None)
-    assert is_denied(anonymous.create, "/tasks/task-", b'{"work":60000}', sequence=True)
+    assert is_denied(anonymous.create, "/lab/tasks/task-", b'{"work":60000}', sequence=True)
 
 
-def test_anonymous_client_can_join_the_election_and_create_znodes(anonymous: KazooClient) -> None:
-    candidate = anonymous.create("/election/c_", b"student", ephemeral=True, sequence=True)
-    assert candidate in list_descendants(anonymous, "/election")
+def test_anonymous_client_can_use_all_other_paths(anonymous: KazooClient) -> None:
+    assert sorted(set(anonymous.get_children("/")) - {"class"}) == ["election", "lab", "zookeeper"]
+    assert anonymous.get_children("/election") == []
+    anonymous.delete(anonymous.create("/election/c_", b"student", ephemeral=True, sequence=True))
     anonymous.create("/hello/below", makepath=True)
     anonymous.set("/hello", b"changed")
     anonymous.delete("/hello", recursive=True)
@@ -89,13 +92,13 @@ def test_operator_bypasses_acls(operator: SignedInUser, anonymous: KazooClient) 
 
 
 def test_services_reject_unsigned_requests(demo: Command, anonymous: KazooClient) -> None:
-    entry, *_ = list_descendants(anonymous, "/service_registry")
+    entry, *_ = list_descendants(anonymous, "/lab/service_registry")
     worker = anonymous.get(entry)[0].decode()
     storage = next(line for line in _list_command_lines(demo) if "zkbridge.lab.fenced_storage" in line)
     port = storage[storage.index("--port") + 1]
     for address, path in ((worker.removeprefix("http://"), "/leader"), (f"127.0.0.1:{port}", "/value")):
         connection = http.client.HTTPConnection(address, timeout=TIMEOUT_SECONDS)
-        connection.request("PUT", path, b"/election/c_9999999999")
+        connection.request("PUT", path, b"/lab/election/c_9999999999")
         assert connection.getresponse().status == 403
         connection.close()
     secret = (demo.path / "identity").read_text().strip()
@@ -119,18 +122,6 @@ def test_unauthenticated_server_cannot_join_the_ensemble(demo: Command, anonymou
             peer.sendall(packet)
             responses.append(peer.recv(100))
     assert responses == [b""], "only the leader should accept the connection, and it must close it without replying"
-
-
-def test_node_restores_the_acl_of_a_recreated_parent(
-    demo: Command, operator: SignedInUser, anonymous: KazooClient
-) -> None:
-    """Any client can delete an empty top-level znode and recreate it with a different ACL."""
-    anonymous.create("/election_herd", acl=[make_acl("world", "anyone", all=True)])
-    status, node = operator.post("/api/nodes", {"variant": "herd"})
-    assert status == 201
-    wait_for("the node has joined", lambda: list_descendants(anonymous, "/election_herd"))
-    assert is_denied(anonymous.delete, list_descendants(anonymous, "/election_herd")[0])
-    assert operator.post(f"/api/nodes/{node['id']}/stop")[0] == 200
 
 
 def _basename(path: str) -> str:

@@ -97,7 +97,7 @@ def capture_state(demo: Command) -> tuple[set[str], int, set[str]]:
     """Return the running servers, the number of running nodes and the top-level znodes."""
     running = demo.running()
     with zookeeper(demo) as client:
-        top_level = set(client.get_children("/"))
+        top_level = {*client.get_children("/"), *(f"lab/{name}" for name in client.get_children("/lab"))}
     return (
         {process_name for process_name in running if process_name.startswith("server-")},
         sum(is_node(process_name) for process_name in running),
@@ -268,7 +268,7 @@ async def test_scenario_fails_if_the_successor_is_killed(demo: Command, scenario
     assert final_run.state == "failed", final_run
     # The sessions of the leader and the successor may expire in either order, so two failure messages are possible.
     no_watch_pattern = (
-        r"[a-z-]+ is the leader, but its watch on /election/c_\d{10} did not fire, and [a-z-]+ was next in line"
+        r"[a-z-]+ is the leader, but its watch on /lab/election/c_\d{10} did not fire, and [a-z-]+ was next in line"
     )
     wrong_leader_pattern = r"Check failed: Leader after the kill: expected [a-z-]+, got [a-z-]+"
     assert re.match(f"{no_watch_pattern}|{wrong_leader_pattern}", final_run.message), final_run.message

@@ -156,13 +156,13 @@ async def test_standalone_server_is_never_described_as_leader(tmp_path: Path) ->
 @pytest.mark.thorough
 async def test_kill_pause_and_stop_are_summarized(observed: ObservedCluster) -> None:
     await observed.wait_for_headline(
-        r"atlas leads /election \(1\); 3 more are in line\. 3 members are in /service_registry\. "
+        r"atlas leads /lab/election \(1\); 3 more are in line\. 3 members are in /lab/service_registry\. "
         r"The quorum leader of the 3 servers is server \d \(2\)\."
     )
     observed.send_signal("atlas", "kill", signal.SIGKILL)
     await observed.wait_for_headline(
         r"atlas was killed \(1\), its session expired \d\.\d s later \(2\), boreas's watch fired \(3\), and it leads "
-        r"/election \(4\)\."
+        r"/lab/election \(4\)\."
     )
     observed.send_signal("ceres", "pause", signal.SIGSTOP)
     await asyncio.sleep(1)
@@ -173,14 +173,16 @@ async def test_kill_pause_and_stop_are_summarized(observed: ObservedCluster) -> 
     observed.send_signal("ceres", "stop", signal.SIGTERM)
     await observed.wait_for_headline(
         r"ceres was stopped \(1\), closed its session \(2\), draco's watch fired \(3\), and it now watches boreas "
-        r"\(4\)\. boreas still leads /election\."
+        r"\(4\)\. boreas still leads /lab/election\."
     )
     observed.send_signal("boreas", "pause", signal.SIGSTOP)
     paused_and_expired = r"boreas was paused \(1\), its session expired \d\.\d s later \(2\), "
-    await observed.wait_for_headline(paused_and_expired + r"draco's watch fired \(3\), and it leads /election \(4\)\.")
+    await observed.wait_for_headline(
+        paused_and_expired + r"draco's watch fired \(3\), and it leads /lab/election \(4\)\."
+    )
     observed.send_signal("boreas", "resume", signal.SIGCONT)
     await observed.wait_for_headline(
-        paused_and_expired + r"draco leads /election \(3\), and boreas was resumed .* later \(4\)\."
+        paused_and_expired + r"draco leads /lab/election \(3\), and boreas was resumed .* later \(4\)\."
     )
     assert len(observed.summary) == 5, observed.summary
 
@@ -202,4 +204,4 @@ async def test_summary_names_the_surviving_leader_when_leader_and_successor_are_
     for entry, name in ((first, "atlas"), (second, "boreas")):
         assert entry.startswith(f"{name} was killed (1), its session expired "), entry
         assert not re.search(r"(atlas|boreas) (now |still )?leads|nobody leads", entry), entry
-        assert re.search(r"(ceres's watch fired \(3\), and it|ceres( now)?) leads /election", entry), entry
+        assert re.search(r"(ceres's watch fired \(3\), and it|ceres( now)?) leads /lab/election", entry), entry

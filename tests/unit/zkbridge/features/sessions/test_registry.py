@@ -290,7 +290,7 @@ def test_lab_node_is_listed_with_its_name_and_roles() -> None:
         SESSION_TIMEOUT_MS,
         1,
     )
-    assert [(role.group, role.is_leader) for role in first.roles] == [("/election", True)]
+    assert [(role.group, role.is_leader) for role in first.roles] == [("/lab/election", True)]
     assert sessions.total == sessions.matching == 3
     assert sessions.ephemerals == 5
 
@@ -372,25 +372,25 @@ def test_preview_names_the_successor_of_a_leader() -> None:
     cluster = SimulatedCluster().start_nodes(3)
     impacts = expiry_preview(cluster, cluster.sessions["atlas"]).impacts
     assert [(impact.group, impact.is_leader, impact.successor, impact.successor_name) for impact in impacts] == [
-        ("/election", True, cluster.candidates["boreas"], "boreas")
+        ("/lab/election", True, cluster.candidates["boreas"], "boreas")
     ]
     assert "boreas (c_0000000001)" in impacts[0].message
     second = {impact.group: impact for impact in expiry_preview(cluster, cluster.sessions["boreas"]).impacts}
-    assert not second["/election"].is_leader
-    assert "does not change" in second["/election"].message
-    assert second["/service_registry"].remaining_count == 1
+    assert not second["/lab/election"].is_leader
+    assert "does not change" in second["/lab/election"].message
+    assert second["/lab/service_registry"].remaining_count == 1
 
 
 def test_fingerprint_detects_new_ephemerals_and_leader_roles() -> None:
     cluster = SimulatedCluster(lab=False)
     for number, session in enumerate((A, B)):
-        cluster.put(f"/election/c_{number:010d}", owner=session)
+        cluster.put(f"/lab/election/c_{number:010d}", owner=session)
     cluster.advance(500)
     original = expiry_preview(cluster, B).fingerprint
     cluster.put("/elsewhere", owner=A)
     cluster.advance(500)
     assert describe_fingerprint_change(original, expiry_preview(cluster, B).fingerprint) == ""
-    cluster.delete("/election/c_0000000000")
+    cluster.delete("/lab/election/c_0000000000")
     cluster.advance(500)
     assert "leader roles have changed" in describe_fingerprint_change(
         original, expiry_preview(cluster, B).fingerprint

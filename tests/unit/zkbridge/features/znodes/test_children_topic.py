@@ -35,7 +35,7 @@ def children_of(cluster: SimulatedCluster, **parameters: str | int) -> Children:
 
 def test_rows_include_kind_owner_and_leader() -> None:
     cluster = SimulatedCluster().start_nodes(2)
-    children = children_of(cluster, path="/election")
+    children = children_of(cluster, path="/lab/election")
     assert (children.exists, children.total, children.offset) == (True, 2, 0)
     assert children.order == ["c_0000000000", "c_0000000001"]
     first, second = (children.rows[name] for name in children.order)
@@ -72,9 +72,9 @@ def test_missing_parent_is_reported_as_not_existing() -> None:
 
 def test_deleted_child_leaves_a_tombstone_for_ten_seconds() -> None:
     cluster = SimulatedCluster().start_nodes(2)
-    topic = parse_topic("children?path=%2Felection")
+    topic = parse_topic("children?path=%2Flab%2Felection")
     cluster.expire("boreas")
-    tombstones = children_of(cluster, path="/election").deleted
+    tombstones = children_of(cluster, path="/lab/election").deleted
     assert [(tombstone.name, tombstone.kind, tombstone.owner_name) for tombstone in tombstones.values()] == [
         ("c_0000000001", "ephemeral", "boreas")
     ]
@@ -82,7 +82,7 @@ def test_deleted_child_leaves_a_tombstone_for_ten_seconds() -> None:
     initial_revision = cluster.topics.revision(topic)
     assert cluster.advance(9_500).topics.revision(topic) == initial_revision
     assert cluster.advance(1_000).topics.revision(topic) > initial_revision
-    assert children_of(cluster, path="/election").deleted == {}
+    assert children_of(cluster, path="/lab/election").deleted == {}
 
 
 def test_deletions_beyond_the_tombstone_limit_do_not_leak_memory() -> None:

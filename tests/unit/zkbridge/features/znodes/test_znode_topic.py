@@ -30,17 +30,17 @@ def stat_descriptions(znode: MirroredZnode, owner_name: str = "") -> dict[str, s
 
 def test_summary_of_a_group_member_names_its_owner_and_position() -> None:
     cluster = SimulatedCluster().start_nodes(4)
-    third = znode_value(cluster, "/election/c_0000000002")
-    assert third.summary == "ceres's candidacy in the election at /election; 3rd in line."
-    assert (third.owner_name, third.group, third.is_leader, third.sequential) == ("ceres", "/election", False, True)
-    first = znode_value(cluster, "/election/c_0000000000")
-    assert first.summary == "atlas's candidacy in the election at /election; it is the leader."
+    third = znode_value(cluster, "/lab/election/c_0000000002")
+    assert third.summary == "ceres's candidacy in the election at /lab/election; 3rd in line."
+    assert (third.owner_name, third.group, third.is_leader, third.sequential) == ("ceres", "/lab/election", False, True)
+    first = znode_value(cluster, "/lab/election/c_0000000000")
+    assert first.summary == "atlas's candidacy in the election at /lab/election; it is the leader."
     assert first.is_leader
     entry = znode_value(cluster, cluster.registry_entries["boreas"])
     assert entry.summary == (
-        "boreas's entry in the registry at /service_registry, with the address http://127.0.0.1:9000."
+        "boreas's entry in the registry at /lab/service_registry, with the address http://127.0.0.1:9000."
     )
-    assert znode_value(cluster, "/election").summary == (
+    assert znode_value(cluster, "/lab/election").summary == (
         "An election (course) with 4 candidates. Recognized by its znode names. The lowest sequence number leads."
     )
 

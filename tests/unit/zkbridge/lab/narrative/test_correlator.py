@@ -49,7 +49,7 @@ def summarize_shuffled_failover(order: random.Random) -> str:
 def test_failover_summary_is_independent_of_arrival_order(order: random.Random) -> None:
     assert summarize_shuffled_failover(order) == (
         "atlas was killed by ada (1), its session expired 4.2 s later (2), boreas's watch fired (3), and it leads "
-        "/election (4)."
+        "/lab/election (4)."
     )
 
 
@@ -81,7 +81,7 @@ def summarize_shuffled_stop(order: random.Random) -> str:
 def test_stop_summary_is_independent_of_arrival_order(order: random.Random) -> None:
     assert summarize_shuffled_stop(order) == (
         "ceres was stopped (1), closed its session (2), draco's watch fired (3), and it now watches boreas (4). "
-        "atlas still leads /election."
+        "atlas still leads /lab/election."
     )
 
 
@@ -95,7 +95,7 @@ def test_initial_summary_entry_is_closed_once_the_mirror_is_live() -> None:
     cluster.advance(12_000)
     cluster.join("atlas")
     assert not cluster.summary_entries[0].is_ongoing
-    assert cluster.summary[0].startswith("atlas leads /election (1); it is the only candidate.")
+    assert cluster.summary[0].startswith("atlas leads /lab/election (1); it is the only candidate.")
 
 
 def test_initial_summary_entry_includes_a_service_registry_of_persistent_znodes() -> None:
@@ -219,7 +219,7 @@ def test_arbitrary_observations_yield_well_formed_entries(steps: list[tuple[str,
 
 
 def apply_step(cluster: SimulatedCluster, step: str, node_id: str, number: int) -> None:
-    path = cluster.candidates.get(node_id, f"/election/c_00000000{number}0")
+    path = cluster.candidates.get(node_id, f"/lab/election/c_00000000{number}0")
     session = cluster.sessions.get(node_id)
     ephemerals = sorted(cluster.tree.owners.get(session, ())) if session else []
     match step.split("-")[0]:

@@ -79,7 +79,12 @@ def test_killed_node_is_unresponsive_then_dead_then_dismissed() -> None:
     cluster.advance(4200)
     cluster.expire("atlas")
     dead = cluster.diagram.nodes["atlas"]
-    assert (dead.state, dead.znode, dead.lab.detection_ms, dead.slot) == ("dead", "/election/c_0000000000", 4200.0, 0)
+    assert (dead.state, dead.znode, dead.lab.detection_ms, dead.slot) == (
+        "dead",
+        "/lab/election/c_0000000000",
+        4200.0,
+        0,
+    )
     assert dead.lab.actions == ["start", "dismiss"]
     assert cluster.lab.narrative.dismiss("atlas")
     assert "atlas" not in cluster.diagram.nodes
@@ -184,7 +189,7 @@ def test_fired_watch_is_shown_for_ten_seconds() -> None:
     take_over(cluster, "boreas", "atlas")
     fired = cluster.diagram.nodes["boreas"].lab.fired_watch
     assert fired is not None
-    assert (fired.owner, fired.path) == ("atlas", "/election/c_0000000000")
+    assert (fired.owner, fired.path) == ("atlas", "/lab/election/c_0000000000")
     assert cluster.advance(9_900).diagram.nodes["boreas"].lab.fired_watch is not None
     assert cluster.advance(200).diagram.nodes["boreas"].lab.fired_watch is None
 
@@ -206,7 +211,7 @@ def test_election_and_acknowledgment_are_shown_once_nodes_report_them() -> None:
 
 def test_external_session_in_the_lab_election_gets_a_slot() -> None:
     cluster = SimulatedCluster().start_nodes(2)
-    cluster.put("/election/c_0000000009", b"someone", owner=0xABCDEF)
+    cluster.put("/lab/election/c_0000000009", b"someone", owner=0xABCDEF)
     external = cluster.diagram.nodes["0xabcdef"]
     assert (external.name, external.slot, external.position, external.lab.is_managed) == ("someone", 2, 3, False)
     assert external.lab.actions == []
@@ -214,18 +219,18 @@ def test_external_session_in_the_lab_election_gets_a_slot() -> None:
 
 def test_member_keeps_its_name_but_not_its_label_when_it_becomes_unreadable() -> None:
     cluster = SimulatedCluster().start_nodes(2)
-    path = "/election/c_0000000009"
+    path = "/lab/election/c_0000000009"
     cluster.put(path, b"someone", owner=0xABCDEF)
     assert cluster.diagram.nodes["0xabcdef"].name == "someone"
     cluster.protect(path)
     assert cluster.diagram.nodes["0xabcdef"].name == "someone"
-    assert all(member.label == "" for member in cluster.value("groups").groups["/election"].members)
+    assert all(member.label == "" for member in cluster.value("groups").groups["/lab/election"].members)
 
 
 def test_session_keeps_its_slot_when_it_is_identified_as_a_lab_node() -> None:
     cluster = SimulatedCluster()
     cluster.probe()
-    cluster.put("/election/c_0000000000", owner=0x77)
+    cluster.put("/lab/election/c_0000000000", owner=0x77)
     assert list(cluster.diagram.nodes) == ["0x77"]
     cluster.report("gaia", "connected", session="0x77", timeout=SESSION_TIMEOUT_MS)
     diagram = cluster.diagram
@@ -236,9 +241,9 @@ def test_session_keeps_its_slot_when_it_is_identified_as_a_lab_node() -> None:
 
 def test_each_group_has_its_own_diagram() -> None:
     cluster = SimulatedCluster().start_nodes(3)
-    diagram = cluster.value("diagram?group=%2Fservice_registry")
+    diagram = cluster.value("diagram?group=%2Flab%2Fservice_registry")
     assert {node.name for node in diagram.nodes.values()} == {"boreas", "ceres"}
-    assert (diagram.group, diagram.leader) == ("/service_registry", "")
+    assert (diagram.group, diagram.leader) == ("/lab/service_registry", "")
     missing_group = cluster.value("diagram?group=%2Fnowhere")
     assert missing_group.nodes == {}
 
@@ -278,7 +283,7 @@ def test_slots_follow_the_sequence_numbers(steps: list[tuple[str, int]]) -> None
 
 def test_persistent_candidate_is_reported_in_all_topics() -> None:
     cluster = SimulatedCluster().start_nodes(1)
-    persistent = cluster.create_sequential("/election", "c_", b"", 0)
+    persistent = cluster.create_sequential("/lab/election", "c_", b"", 0)
     cluster.start_node("boreas")
     cluster.join("boreas")
     cluster.advance(3_000)
@@ -287,7 +292,7 @@ def test_persistent_candidate_is_reported_in_all_topics() -> None:
         "a persistent znode must not get a lane in the timeline"
     )
     assert cluster.value(f"znode?path={quote(persistent, safe='')}").summary == (
-        "2nd in line in the election at /election. It is not ephemeral, so it remains after its client exits."
+        "2nd in line in the election at /lab/election. It is not ephemeral, so it remains after its client exits."
     )
     (loss,) = cluster.value(f"session?id={format_hex(cluster.sessions['atlas'])}").impacts
     assert (loss.successor, loss.message.partition(": ")[2]) == (

@@ -59,7 +59,8 @@ def test_rejection_is_reported_if_it_happens_before_the_old_leader_notices_the_e
     rejoin_with_new_session(cluster)
     cluster.advance(20_000)
     assert cluster.headline == (
-        f"atlas was paused by ada (1), boreas leads /election (2), atlas was resumed 3.0 s later (3). {REJECTION} (4)."
+        f"atlas was paused by ada (1), boreas leads /lab/election (2), atlas was resumed 3.0 s later (3). "
+        f"{REJECTION} (4)."
     )
     timestamps = [mark.at for mark in cluster.summary_entries[-1].markers]
     assert timestamps == sorted(timestamps), "marks must be in chronological order"
@@ -110,7 +111,7 @@ def test_write_of_a_partitioned_leader_is_rejected_before_the_partition_heals() 
     cluster.advance(400)
     refuse(cluster, "atlas")
     cluster.advance(2_000)
-    assert cluster.headline.endswith(f"boreas leads /election (3). {REJECTION} (4).")
+    assert cluster.headline.endswith(f"boreas leads /lab/election (3). {REJECTION} (4).")
     cluster.report("atlas", "healed", fault="f1", action="link.cut", to="ensemble", actor="ada")
     assert f"{REJECTION} (3). atlas's link was healed by ada 2.0 s later (4)" in cluster.headline
 

@@ -11,7 +11,7 @@ from zkbridge.model.observations import format_hex
 from zkbridge.protocol.groups import Diagram
 from zkbridge.protocol.topics import format_topic, parse_topic
 
-HERD = "/election_herd"
+HERD = "/lab/election_herd"
 
 
 def start_herd(cluster: SimulatedCluster, *names: str) -> None:
@@ -48,19 +48,19 @@ def test_herd_is_separate_from_the_main_election() -> None:
     assert [node.position for node in nodes.values()] == [1, 2, 3]
     assert all(node.lab.is_managed for node in nodes.values())
     assert [cluster.lab.narrative.diagram.get_group_of(node_id) for node_id in ("atlas", "eris", "icarus")] == [
-        "/election",
+        "/lab/election",
         HERD,
-        "/election",
+        "/lab/election",
     ]
 
 
 def test_unregistered_node_leaves_the_registry_diagram() -> None:
     cluster = SimulatedCluster().start_nodes(3)
-    before = set(cluster.lab.narrative.diagram.value("/service_registry", cluster.now).nodes)
+    before = set(cluster.lab.narrative.diagram.value("/lab/service_registry", cluster.now).nodes)
     cluster.report("boreas", "unregistered", path=cluster.registry_entries["boreas"])
     cluster.delete(cluster.registry_entries["boreas"])
     cluster.advance(250)
-    after = set(cluster.lab.narrative.diagram.value("/service_registry", cluster.now).nodes)
+    after = set(cluster.lab.narrative.diagram.value("/lab/service_registry", cluster.now).nodes)
     assert after == before - {"boreas"} != before
 
 
@@ -111,7 +111,7 @@ def test_summary_reports_the_herd_effect() -> None:
     cluster.advance(250)
     assert cluster.headline == (
         "boreas was killed from outside Zooscope (1), its session expired 4.0 s later (2), the watches of ceres, "
-        "draco and eris fired (3), and ceres leads /election_herd (4). 3 nodes woke up where one was enough (herd "
+        "draco and eris fired (3), and ceres leads /lab/election_herd (4). 3 nodes woke up where one was enough (herd "
         "effect)."
     )
     assert [mark.at for mark in cluster.summary_entries[-1].markers] == sorted(

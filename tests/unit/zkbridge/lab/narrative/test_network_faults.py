@@ -42,7 +42,7 @@ def test_long_partition_is_reported_with_the_session_expiry() -> None:
         "ceres was partitioned from the ensemble by ann (1), its session expired 4.1 s later (2), draco's watch "
         "fired (3), and it now watches boreas (4)."
     )
-    assert cluster.headline == f"{expired} atlas still leads /election."
+    assert cluster.headline == f"{expired} atlas still leads /lab/election."
     assert cluster.diagram.nodes["ceres"].cause == "partitioned too long"
     cluster.advance(5_000)
     heal(cluster, actor=TIME_LIMIT)
@@ -52,7 +52,7 @@ def test_long_partition_is_reported_with_the_session_expiry() -> None:
     cluster.join("ceres")
     assert cluster.headline == (
         "ceres was partitioned from the ensemble by ann (1), its session expired 4.1 s later (2), draco's watch "
-        "fired (3), and ceres's link was healed automatically 5.0 s later (4). atlas still leads /election."
+        "fired (3), and ceres's link was healed automatically 5.0 s later (4). atlas still leads /lab/election."
     )
     events = {event.kind: event for event in cluster.timeline.events.values() if event.lane == "ceres"}
     assert events["cut"].label == "partitioned from the ensemble by ann"

@@ -23,7 +23,7 @@ def restart_bridge(**exit_fields: int) -> SimulatedCluster:
     for number, session in SESSIONS.items():
         node_id = get_node_name(number)
         at = START_MS - 70_000 + number * 100
-        path = f"/election/c_000000000{number}"
+        path = f"/lab/election/c_000000000{number}"
         cluster.report(node_id, "spawned", at, pid=number + 10)
         cluster.report(
             node_id, "connected", at + 20, session=format_hex(session), server="127.0.0.1:2182", timeout=4000
@@ -32,9 +32,9 @@ def restart_bridge(**exit_fields: int) -> SimulatedCluster:
         if number == 1:
             cluster.report(node_id, "elected", at + 50, path=path)
     cluster.report("atlas", "exited", START_MS - 40_000, pid=11, signal=9)
-    cluster.report("boreas", "fired", START_MS - 36_000, path="/election/c_0000000001")
-    cluster.report("boreas", "elected", START_MS - 35_990, path="/election/c_0000000002")
-    cluster.report("ceres", "acknowledged", START_MS - 35_980, path="/election/c_0000000002")
+    cluster.report("boreas", "fired", START_MS - 36_000, path="/lab/election/c_0000000001")
+    cluster.report("boreas", "elected", START_MS - 35_990, path="/lab/election/c_0000000002")
+    cluster.report("ceres", "acknowledged", START_MS - 35_980, path="/lab/election/c_0000000002")
     cluster.report("bridge", "exited", START_MS - 3_000, pid=5, **(exit_fields or {"signal": 9}))
     cluster.report("bridge", "spawned", START_MS - 900, pid=6)
     cluster.probe()
@@ -44,7 +44,7 @@ def restart_bridge(**exit_fields: int) -> SimulatedCluster:
 def go_live(cluster: SimulatedCluster, *present_nodes: int) -> SimulatedCluster:
     cluster.advance(400)
     for number in present_nodes:
-        cluster.put(f"/election/c_000000000{number}", owner=SESSIONS[number], notify=False)
+        cluster.put(f"/lab/election/c_000000000{number}", owner=SESSIONS[number], notify=False)
     cluster.inputs.session.send(SessionStatus("live", cluster.now, 1), cluster.now)
     return cluster
 
@@ -59,7 +59,8 @@ def test_summary_reports_that_the_bridge_was_killed() -> None:
     killed = "The bridge was killed (1) and was started again 2.1 s later (2)."
     assert cluster.summary == [f"{killed} Zooscope is connecting to demo."]
     assert go_live(cluster, 2, 3).summary == [
-        f"{killed} boreas leads /election (3); 1 more is in line. The quorum leader of the 3 servers is server 2 (4)."
+        f"{killed} boreas leads /lab/election (3); 1 more is in line. "
+        "The quorum leader of the 3 servers is server 2 (4)."
     ]
     assert cluster.summary_entries[0].at == START_MS - 3_000
     events = cluster.timeline.events
@@ -85,8 +86,8 @@ def test_summary_reports_how_the_bridge_exited(exit_fields: dict[str, int], phra
 
 def test_summary_reports_an_election_without_members() -> None:
     cluster = restart_bridge()
-    cluster.put("/election", notify=False)
-    assert "No members are in /election." in go_live(cluster).headline
+    cluster.put("/lab/election", notify=False)
+    assert "No members are in /lab/election." in go_live(cluster).headline
 
 
 def test_first_start_is_not_reported_as_a_restart() -> None:
@@ -118,7 +119,7 @@ def test_timeline_is_rebuilt_from_the_process_log() -> None:
         "started",
         "opened a session",
         "joined as c_0000000001",
-        "leads /election",
+        "leads /lab/election",
         "killed from outside Zooscope",
     ]
     assert labels["boreas"] == [
@@ -126,7 +127,7 @@ def test_timeline_is_rebuilt_from_the_process_log() -> None:
         "opened a session",
         "joined as c_0000000002",
         "watch fired",
-        "leads /election",
+        "leads /lab/election",
     ]
     assert labels["ceres"][-1] == "acknowledges boreas"
     first = get_span(cluster, "atlas", "leading")
@@ -158,6 +159,6 @@ def test_history_supplies_the_expiry_time_of_a_dead_node() -> None:
     unresponsive_span = get_span(cluster, "atlas", "unresponsive")
     node = cluster.diagram.nodes["atlas"]
     assert (unresponsive_span.start, unresponsive_span.end) == (START_MS - 40_000, START_MS - 36_010)
-    assert (node.znode, node.sequence_number, node.lab.detection_ms) == ("/election/c_0000000001", 1, 3990)
+    assert (node.znode, node.sequence_number, node.lab.detection_ms) == ("/lab/election/c_0000000001", 1, 3990)
     assert not cluster.lab.correlator.undated_deletions
     assert len(cluster.summary) == 1

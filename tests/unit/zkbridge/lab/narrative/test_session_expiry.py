@@ -21,7 +21,7 @@ def test_summary_names_the_user_who_expired_a_session() -> None:
     cluster.advance(3_000)
     assert cluster.headline.startswith("atlas's session was expired by ann"), cluster.headline
     assert "session expired" not in cluster.headline
-    assert "joined /election as" in cluster.headline
+    assert "joined /lab/election as" in cluster.headline
     labels = [event.label for event in cluster.timeline.events.values()]
     assert any("session was expired by ann" in label for label in labels), labels
     assert cluster.value("sessions").ended[format_hex(0x200000000001000)].user == "ann"

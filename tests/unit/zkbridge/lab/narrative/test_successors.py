@@ -131,7 +131,7 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], list[str]], list[str]]] = [
         only_leader_has_expired,
         [
             "atlas was killed by ada (1), its session expired 4.1 s later (2), and ZooKeeper deleted c_0000000000 "
-            "(3). First in line at /election is boreas, which was killed.",
+            "(3). First in line at /lab/election is boreas, which was killed.",
             "boreas was killed by ada (1). Its session is still alive: after 4 s without a heartbeat, ZooKeeper "
             "deletes c_0000000001 and 1 more znode.",
         ],
@@ -140,52 +140,52 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], list[str]], list[str]]] = [
         leader_expires_first,
         [
             "atlas was killed by ada (1), its session expired 4.1 s later (2), and ZooKeeper deleted c_0000000000 "
-            "(3). ceres now leads /election.",
+            "(3). ceres now leads /lab/election.",
             "boreas was killed by ada (1), its session expired 4.1 s later (2), ceres's watch fired (3), and it "
-            "leads /election (4).",
+            "leads /lab/election (4).",
         ],
     ),
     (
         successor_expires_first,
         [
             "atlas was killed by ada (1), its session expired 4.6 s later (2), ceres's watch fired (3), and it "
-            "leads /election (4).",
+            "leads /lab/election (4).",
             "boreas was killed by ada (1), its session expired 4.0 s later (2), ceres's watch fired (3), and it now "
-            "watches atlas (4). ceres now leads /election.",
+            "watches atlas (4). ceres now leads /lab/election.",
         ],
     ),
     (
         all_candidates_expire,
         [
             "atlas was killed by ada (1), its session expired 4.0 s later (2), and ZooKeeper deleted c_0000000000 "
-            "(3). /election has no leader.",
+            "(3). /lab/election has no leader.",
             "boreas was killed by ada (1), its session expired 4.0 s later (2), and ZooKeeper deleted c_0000000001 "
-            "and n_0000000000 (3). /election has no leader.",
+            "and n_0000000000 (3). /lab/election has no leader.",
         ],
     ),
     (
         two_followers_die,
         [
             "boreas was killed by ada (1), its session expired 4.1 s later (2), and ZooKeeper deleted c_0000000001 "
-            "and n_0000000000 (3). atlas still leads /election.",
+            "and n_0000000000 (3). atlas still leads /lab/election.",
             "ceres was killed by ada (1), its session expired 4.0 s later (2), draco's watch fired (3), and it now "
-            "watches atlas (4). atlas still leads /election.",
+            "watches atlas (4). atlas still leads /lab/election.",
         ],
     ),
     (
         last_candidate_and_leader_die,
         [
             "eris was killed by ada (1), its session expired 4.1 s later (2), and ZooKeeper deleted c_0000000004 "
-            "and n_0000000003 (3). boreas now leads /election.",
+            "and n_0000000003 (3). boreas now leads /lab/election.",
             "atlas was killed by ada (1), its session expired 4.1 s later (2), boreas's watch fired (3), and it "
-            "leads /election (4).",
+            "leads /lab/election (4).",
         ],
     ),
     (
         successor_dies_before_taking_over,
         [
             "atlas was killed by ada (1), its session expired 4.0 s later (2), ZooKeeper deleted c_0000000000 (3), "
-            "and boreas's watch fired (4). First in line at /election is boreas, which was killed.",
+            "and boreas's watch fired (4). First in line at /lab/election is boreas, which was killed.",
             "boreas was killed from outside Zooscope (1). Its session is still alive: after 4 s without a heartbeat, "
             "ZooKeeper deletes c_0000000001 and 1 more znode.",
         ],
@@ -194,9 +194,9 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], list[str]], list[str]]] = [
         successor_killed_after_50_ms,
         [
             "atlas was killed by ada (1), its session expired 4.0 s later (2), boreas's watch fired (3), and it "
-            "leads /election (4). ceres now leads /election.",
+            "leads /lab/election (4). ceres now leads /lab/election.",
             "boreas was killed by ada (1), its session expired 4.2 s later (2), ceres's watch fired (3), and it "
-            "leads /election (4).",
+            "leads /lab/election (4).",
         ],
     ),
     (
@@ -205,14 +205,14 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], list[str]], list[str]]] = [
             "boreas was paused by ada (1). Its session is still alive: after 4 s without a heartbeat, ZooKeeper "
             "deletes c_0000000001 and 1 more znode.",
             "atlas was killed by ada (1), its session expired 3.0 s later (2), and ZooKeeper deleted c_0000000000 "
-            "(3). First in line at /election is boreas, which is paused.",
+            "(3). First in line at /lab/election is boreas, which is paused.",
         ],
     ),
     (
         successor_is_paused_and_resumed,
         [
             "atlas was killed by ada (1), its session expired 3.0 s later (2), boreas's watch fired (3), and it "
-            "leads /election (4).",
+            "leads /lab/election (4).",
             "boreas was resumed 3.9 s after it was paused (1). boreas's session is still alive.",
         ],
     ),
@@ -220,9 +220,9 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], list[str]], list[str]]] = [
         leader_and_successor_die_while_zooscope_is_disconnected,
         [
             "atlas was killed by ada (1), its session ended while Zooscope was disconnected (2), and ZooKeeper "
-            "deleted c_0000000000 (3). ceres now leads /election.",
+            "deleted c_0000000000 (3). ceres now leads /lab/election.",
             "boreas was killed by ada (1), its session ended while Zooscope was disconnected (2), and ZooKeeper "
-            "deleted c_0000000001 and n_0000000000 (3). ceres now leads /election.",
+            "deleted c_0000000001 and n_0000000000 (3). ceres now leads /lab/election.",
         ],
     ),
 ]
@@ -245,6 +245,6 @@ def test_entries_stay_short_when_many_nodes_fail() -> None:
     take_over(cluster, "mars", "luna")
     sentences = latest_entries(cluster, 13)
     assert max(map(len, sentences)) < 220
-    assert sentences[1].endswith("and ZooKeeper deleted c_0000000000 (3). mars now leads /election.")
-    assert sentences[-1].endswith("mars's watch fired (3), and it leads /election (4).")
+    assert sentences[1].endswith("and ZooKeeper deleted c_0000000000 (3). mars now leads /lab/election.")
+    assert sentences[-1].endswith("mars's watch fired (3), and it leads /lab/election (4).")
     assert cluster.now > START_MS

@@ -58,7 +58,7 @@ def kill_middle_with_tasks(cluster: SimulatedCluster) -> str:
     cluster.advance(4200)
     cluster.expire("ceres")
     watch_new_predecessor(cluster, "draco", "ceres", "boreas")
-    cluster.report("atlas", "reassigned", path=f"/assign/{entry}", count=7)
+    cluster.report("atlas", "reassigned", path=f"/lab/assign/{entry}", count=7)
     return cluster.advance(20_000).headline
 
 
@@ -437,11 +437,11 @@ def znode_deleted(cluster: SimulatedCluster) -> str:
 
 
 def burst(cluster: SimulatedCluster) -> str:
-    cluster.start_nodes(1).put("/tasks")
+    cluster.start_nodes(1).put("/lab/tasks")
     for number in range(119):
-        cluster.put(f"/tasks/task-{number}")
+        cluster.put(f"/lab/tasks/task-{number}")
     cluster.advance(1300)
-    cluster.delete("/tasks/task-1", "/tasks/task-2", "/tasks/task-3")
+    cluster.delete("/lab/tasks/task-1", "/lab/tasks/task-2", "/lab/tasks/task-3")
     return cluster.headline
 
 
@@ -485,16 +485,16 @@ def hostile_znode_name(cluster: SimulatedCluster) -> str:
 SCENARIOS: list[tuple[Callable[[SimulatedCluster], str], str]] = [
     (
         initial_state,
-        "atlas leads /election (1); 4 more are in line. 4 members are in /service_registry. "
+        "atlas leads /lab/election (1); 4 more are in line. 4 members are in /lab/service_registry. "
         "The quorum leader of the 3 servers is server 2 (2).",
     ),
     (
         initial_state_with_one_node,
-        "atlas leads /election (1); it is the only candidate. The quorum leader of the 3 servers is server 2 (2).",
+        "atlas leads /lab/election (1); it is the only candidate. The quorum leader of the 3 servers is server 2 (2).",
     ),
     (
         initial_state_with_many_nodes,
-        "atlas leads /election (1); 11 more are in line. 11 members are in /service_registry. "
+        "atlas leads /lab/election (1); 11 more are in line. 11 members are in /lab/service_registry. "
         "The quorum leader of the 3 servers is server 2 (2).",
     ),
     (
@@ -505,56 +505,57 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], str], str]] = [
     (
         kill_leader,
         "atlas was killed by ada (1), its session expired 4.2 s later (2), boreas's watch fired (3), and it leads "
-        "/election (4).",
+        "/lab/election (4).",
     ),
     (
         kill_leader_with_tasks,
-        "atlas was killed by ada (1), its session expired 4.2 s later (2), boreas leads /election (3), and took "
+        "atlas was killed by ada (1), its session expired 4.2 s later (2), boreas leads /lab/election (3), and took "
         "over 12 unfinished tasks (4).",
     ),
     (
         kill_leader_tree_only,
         "atlas was killed by ada (1), its session expired 4.2 s later (2), and ZooKeeper deleted c_0000000000 (3). "
-        "boreas now leads /election.",
+        "boreas now leads /lab/election.",
     ),
     (
         kill_middle_with_tasks,
         "ceres was killed by ada (1), its session expired 4.2 s later (2), draco's watch fired (3), and "
-        "atlas reassigned 7 unfinished tasks (4). atlas still leads /election.",
+        "atlas reassigned 7 unfinished tasks (4). atlas still leads /lab/election.",
     ),
     (
         kill_middle,
         "ceres was killed by ada (1), its session expired 4.2 s later (2), draco's watch fired (3), and it now "
-        "watches boreas (4). atlas still leads /election.",
+        "watches boreas (4). atlas still leads /lab/election.",
     ),
     (
         kill_middle_tree_only,
         "ceres was killed by ada (1), its session expired 4.2 s later (2), and ZooKeeper deleted c_0000000002 and "
-        "n_0000000001 (3). atlas still leads /election.",
+        "n_0000000001 (3). atlas still leads /lab/election.",
     ),
     (
         kill_last_from_outside,
         "eris was killed from outside Zooscope (1), its session expired 5.1 s later (2), and ZooKeeper deleted "
-        "c_0000000004 and n_0000000003 (3). atlas still leads /election.",
+        "c_0000000004 and n_0000000003 (3). atlas still leads /lab/election.",
     ),
     (
         kill_only_node,
         "atlas was killed by ada (1), its session expired 4.2 s later (2), and ZooKeeper deleted c_0000000000 (3). "
-        "/election has no leader.",
+        "/lab/election has no leader.",
     ),
     (
         stop_leader,
-        "atlas was stopped by ada (1), closed its session (2), boreas's watch fired (3), and it leads /election (4).",
+        "atlas was stopped by ada (1), closed its session (2), boreas's watch fired (3), "
+        "and it leads /lab/election (4).",
     ),
     (
         stop_from_outside,
         "boreas was stopped (1), closed its session (2), and ZooKeeper deleted c_0000000001 and n_0000000000 (3). "
-        "atlas still leads /election.",
+        "atlas still leads /lab/election.",
     ),
     (
         crash,
         "ceres exited unexpectedly with exit code 1 (1), its session expired 4.0 s later (2), draco's watch fired "
-        "(3), and it now watches boreas (4). atlas still leads /election.",
+        "(3), and it now watches boreas (4). atlas still leads /lab/election.",
     ),
     (
         crash_by_signal,
@@ -577,37 +578,38 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], str], str]] = [
     (
         stop_just_after_a_resume,
         "ceres was stopped by ada (1), closed its session (2), and ZooKeeper deleted c_0000000002 and n_0000000001 "
-        "(3). atlas still leads /election.",
+        "(3). atlas still leads /lab/election.",
     ),
     (
         pause_leader_too_long,
         "atlas was paused by ada (1), its session expired 4.3 s later (2), boreas's watch fired (3), and it leads "
-        "/election (4).",
+        "/lab/election (4).",
     ),
     (
         resume_after_expiry,
-        "atlas was paused by ada (1), its session expired 4.3 s later (2), boreas leads /election (3), and atlas "
+        "atlas was paused by ada (1), its session expired 4.3 s later (2), boreas leads /lab/election (3), and atlas "
         "was resumed 3.0 s later (4).",
     ),
     (
         resume_before_noticing_the_expiry,
-        "atlas was paused by ada (1), its session expired 4.3 s later (2), boreas leads /election (3), and atlas "
+        "atlas was paused by ada (1), its session expired 4.3 s later (2), boreas leads /lab/election (3), and atlas "
         "was resumed 3.0 s later (4).",
     ),
     (
         resume_long_after_expiry,
         "ceres was resumed 1 min 18 s after it was paused (1), learned that its session had expired 5 ms later (2), "
-        "joined /election as c_0000000005 and /service_registry as n_0000000004 (3), and now watches draco (4).",
+        "joined /lab/election as c_0000000005 and /lab/service_registry as n_0000000004 (3), "
+        "and now watches draco (4).",
     ),
     (
         resume_too_late_to_keep_the_session,
         "ceres was paused by ada (1), was resumed 4.0 s later (2), its session expired 2 ms later (3), and "
-        "ZooKeeper deleted c_0000000002 and n_0000000001 (4). atlas still leads /election.",
+        "ZooKeeper deleted c_0000000002 and n_0000000001 (4). atlas still leads /lab/election.",
     ),
     (
         kill_while_paused,
         "atlas was paused by ada (1), was killed by ada 1.0 s later (2), its session expired 3.0 s later (3), and "
-        "ZooKeeper deleted c_0000000000 (4). boreas now leads /election.",
+        "ZooKeeper deleted c_0000000000 (4). boreas now leads /lab/election.",
     ),
     (
         start_new_node,
@@ -615,26 +617,26 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], str], str]] = [
     ),
     (
         add_node,
-        "freya was started (1), joined /election as c_0000000005 and /service_registry as n_0000000004 (2), "
+        "freya was started (1), joined /lab/election as c_0000000005 and /lab/service_registry as n_0000000004 (2), "
         "and now watches eris (3).",
     ),
     (
         add_node_tree_only,
-        "freya was started (1) and joined /election as c_0000000005 (2).",
+        "freya was started (1) and joined /lab/election as c_0000000005 (2).",
     ),
     (
         add_node_to_empty_election,
-        "boreas was started (1), joined /election as c_0000000001 (2), and leads /election (3).",
+        "boreas was started (1), joined /lab/election as c_0000000001 (2), and leads /lab/election (3).",
     ),
     (
         candidate_deleted_manually,
         "c_0000000001 of boreas was deleted (1), ceres's watch fired (2), and it now watches atlas (3). boreas's "
-        "session is still alive. atlas still leads /election.",
+        "session is still alive. atlas still leads /lab/election.",
     ),
     (
         network_loss,
-        "ceres lost its connection (1), its session expired 4.0 s later (2), it joined /election as c_0000000005 "
-        "and /service_registry as n_0000000004 (3), and now watches eris (4). atlas still leads /election.",
+        "ceres lost its connection (1), its session expired 4.0 s later (2), it joined /lab/election as c_0000000005 "
+        "and /lab/service_registry as n_0000000004 (3), and now watches eris (4). atlas still leads /lab/election.",
     ),
     (
         server_killed,
@@ -709,12 +711,12 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], str], str]] = [
     ),
     (
         deletion_discovered_after_a_gap,
-        "Zooscope found c_0000000001 and n_0000000000 of boreas deleted (1). atlas still leads /election.",
+        "Zooscope found c_0000000001 and n_0000000000 of boreas deleted (1). atlas still leads /lab/election.",
     ),
     (
         leader_killed_during_a_gap,
         "atlas was killed by ada (1), its session ended while Zooscope was disconnected (2), and ZooKeeper deleted "
-        "c_0000000000 (3). boreas now leads /election.",
+        "c_0000000000 (3). boreas now leads /lab/election.",
     ),
     (
         znode_created,
@@ -734,11 +736,11 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], str], str]] = [
     ),
     (
         burst,
-        "120 znodes were created at and under /tasks (1) and 3 znodes were deleted under /tasks (2).",
+        "120 znodes were created at and under /lab/tasks (1) and 3 znodes were deleted under /lab/tasks (2).",
     ),
     (
         znode_written_while_nodes_start,
-        "atlas leads /election (1); 1 more is in line. 1 member is in /service_registry. "
+        "atlas leads /lab/election (1); 1 more is in line. 1 member is in /lab/service_registry. "
         "The quorum leader of the 3 servers is server 2 (2).",
     ),
     (
@@ -776,7 +778,7 @@ def test_marks_are_numbered_in_reading_order_and_link_to_timeline_events() -> No
     assert [part.text for part in entry.parts if part.kind == "marker"] == ["1", "2", "3", "4"]
     events = cluster.timeline.events
     assert [events[mark.event].kind for mark in entry.markers] == ["killed", "expired", "watch", "elected"]
-    assert entry.markers[3].path == "/election/c_0000000001"
+    assert entry.markers[3].path == "/lab/election/c_0000000001"
     assert not entry.is_ongoing
     assert entry.end == entry.markers[-1].at
 
@@ -805,9 +807,9 @@ def test_concurrent_failures_get_separate_entries() -> None:
     watch_new_predecessor(cluster, "eris", "draco", "ceres")
     assert cluster.summary[-2:] == [
         "atlas was killed by ada (1), its session expired 4.2 s later (2), boreas's watch fired (3), and it leads "
-        "/election (4).",
+        "/lab/election (4).",
         "draco was killed by ada (1), its session expired 4.2 s later (2), eris's watch fired (3), and it now "
-        "watches ceres (4). boreas now leads /election.",
+        "watches ceres (4). boreas now leads /lab/election.",
     ]
 
 
@@ -840,7 +842,7 @@ def test_session_end_is_detected_if_its_deletions_arrive_in_separate_batches() -
     assert first.zxid == cluster.zxid
     assert cluster.advance(1_250).headline == (
         "boreas's session ended (1) and ZooKeeper deleted c_0000000001 and n_0000000000 (2). atlas still leads "
-        "/election."
+        "/lab/election."
     )
 
 

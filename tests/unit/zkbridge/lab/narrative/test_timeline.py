@@ -88,7 +88,7 @@ def test_replayed_exit_leaves_no_open_span_after_the_node_has_rejoined() -> None
     cluster.probe()
     for pid, started_at in ((4, cluster.now - 90_000), (5, cluster.now - 30_000)):
         cluster.report("atlas", "spawned", at=started_at, pid=pid)
-        cluster.report("atlas", "joined", at=started_at + 100, pid=pid, path=f"/election/c_000000000{pid}")
+        cluster.report("atlas", "joined", at=started_at + 100, pid=pid, path=f"/lab/election/c_000000000{pid}")
         if pid == 4:
             cluster.report("atlas", "exited", at=started_at + 10_000, pid=pid, signal=9)
     assert {span.kind for span in cluster.timeline.spans.values() if span.end is None} == {"alive"}
@@ -113,7 +113,7 @@ def test_join_is_backdated_to_precede_the_watch() -> None:
     cluster.start_node("boreas")
     cluster.advance(50)
     predecessor = cluster.election_queue()[-1]
-    path = cluster.create_sequential("/election", "c_", b"", cluster.sessions["boreas"])
+    path = cluster.create_sequential("/lab/election", "c_", b"", cluster.sessions["boreas"])
     cluster.report("boreas", "joined", at=cluster.now - 7, path=path)
     cluster.report("boreas", "watching", at=cluster.now - 5, path=predecessor)
     created = next(event for event in lane_events(cluster, "boreas") if event.kind == "created")
@@ -130,9 +130,9 @@ def test_initial_ensemble_leader_is_drawn() -> None:
 def test_node_that_joined_during_the_initial_load_has_a_span() -> None:
     cluster = SimulatedCluster(live=False)
     cluster.start_node("atlas")
-    cluster.put("/election/c_0000000000", owner=cluster.sessions["atlas"], notify=False)
+    cluster.put("/lab/election/c_0000000000", owner=cluster.sessions["atlas"], notify=False)
     cluster.advance(100)
-    cluster.report("atlas", "joined", path="/election/c_0000000000")
+    cluster.report("atlas", "joined", path="/lab/election/c_0000000000")
     entry_count = len(cluster.summary)
     cluster.inputs.session.send(SessionStatus("live", cluster.now, 1), cluster.now)
     cluster.advance(2_000)

@@ -283,7 +283,7 @@ async def test_faults_do_not_expire_while_waiting_for_the_lecturer(method: str) 
 async def test_run_records_initial_state_and_completion() -> None:
     harness = EngineHarness(break_lab)
     harness.lab.herd = 2
-    harness.lab.znodes = {"/election_herd", "/service_registry_herd"}
+    harness.lab.znodes = {"/lab/election_herd", "/lab/service_registry_herd"}
     run = await harness.run_to_end()
     start_record, end_record = harness.records
     assert (start_record.kind, start_record.action, start_record.actor, start_record.run) == (
@@ -292,7 +292,7 @@ async def test_run_records_initial_state_and_completion() -> None:
         "ann",
         run.run,
     )
-    assert start_record.before == LabState(["1", "2", "3"], 3, 2, ["/election_herd", "/service_registry_herd"])
+    assert start_record.before == LabState(["1", "2", "3"], 3, 2, ["/lab/election_herd", "/lab/service_registry_herd"])
     assert (end_record.kind, end_record.action, end_record.run) == ("scenario-ended", "one", run.run)
     assert harness.engine._unfinished_record is None
 
@@ -382,10 +382,10 @@ async def test_cancel_waits_for_the_call_in_progress() -> None:
 async def test_reset_restores_the_original_number_of_herd_variant_nodes() -> None:
     harness = EngineHarness(break_lab)
     harness.lab.herd = 2
-    harness.lab.znodes = {"/election_herd", "/scenario"}
+    harness.lab.znodes = {"/lab/election_herd"}
     await harness.run_to_end()
     assert harness.lab.herd == 2
-    assert harness.lab.znodes == {"/election_herd", "/scenario"}
+    assert harness.lab.znodes == {"/lab/election_herd"}
 
     async def change_herd(script: Script) -> None:
         for _ in range(3):

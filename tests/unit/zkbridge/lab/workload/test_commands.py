@@ -59,7 +59,9 @@ def test_request_outside_limits_is_rejected(start_request: StartWorkload, messag
         validate_start(start_request)
 
 
-@pytest.mark.parametrize("hidden", [PathFilter(["/tasks"]), PathFilter(["/assign"]), PathFilter([], ["/status"])])
+@pytest.mark.parametrize(
+    "hidden", [PathFilter(["/lab/tasks"]), PathFilter(["/lab/assign"]), PathFilter([], ["/lab/status"])]
+)
 async def test_commands_are_refused_if_a_workload_znode_is_hidden_or_redacted(hidden: PathFilter) -> None:
     for method in ("workload.stop", "workload.clear"):
         with pytest.raises(CommandError) as refused:

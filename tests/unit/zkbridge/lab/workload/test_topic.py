@@ -28,11 +28,11 @@ def make_spec(state: Literal["creating", "stopped"]) -> WorkloadSpec:
 
 
 def set_created_count(cluster: SimulatedCluster, count: int) -> None:
-    """Update the Stat of /tasks as if ``count`` tasks had been created."""
-    znode = cluster.tree.get("/tasks")
+    """Update the Stat of /lab/tasks as if ``count`` tasks had been created."""
+    znode = cluster.tree.get("/lab/tasks")
     assert znode is not None
     # Each task advances cversion twice: when it is created, and when it is deleted.
-    cluster.tree.apply({"/tasks": msgspec.structs.replace(znode, cversion=2 * count, num_children=0)})
+    cluster.tree.apply({"/lab/tasks": msgspec.structs.replace(znode, cversion=2 * count, num_children=0)})
 
 
 class WorkloadCluster(SimulatedCluster):
@@ -42,21 +42,21 @@ class WorkloadCluster(SimulatedCluster):
         super().__init__(**options)
         self.start_nodes(3)
         self.advance(5_000)
-        self.put("/assign", encode_json(Reassignments(3)))
-        self.put("/status", encode_json(CompletedTasks(2, 0, [(0, 1)])))
+        self.put("/lab/assign", encode_json(Reassignments(3)))
+        self.put("/lab/status", encode_json(CompletedTasks(2, 0, [(0, 1)])))
         self.write_spec(make_spec("creating"))
         entry = self.entry(2)
-        self.put(f"/assign/{entry}/{task_name(3)}")
-        self.put(f"/tasks/{task_name(4)}", encode_json(Task(20)))
-        self.put(f"/tasks/{task_name(5)}", encode_json(Task(20)))
+        self.put(f"/lab/assign/{entry}/{task_name(3)}")
+        self.put(f"/lab/tasks/{task_name(4)}", encode_json(Task(20)))
+        self.put(f"/lab/tasks/{task_name(5)}", encode_json(Task(20)))
 
     def entry(self, number: int) -> str:
         """Return the name of a node's entry in the service registry."""
         return self.registry_entries[get_node_name(number)].rpartition("/")[2]
 
     def write_spec(self, spec: WorkloadSpec, created_count: int = 6) -> None:
-        """Write ``spec`` to /tasks, and update the Stat as if ``created_count`` tasks had been created."""
-        self.put("/tasks", encode_json(spec))
+        """Write ``spec`` to /lab/tasks, and update the Stat as if ``created_count`` tasks had been created."""
+        self.put("/lab/tasks", encode_json(spec))
         set_created_count(self, created_count)
 
     @property
@@ -70,16 +70,16 @@ def test_topic_is_empty_without_a_workload() -> None:
     cluster = SimulatedCluster()
     cluster.start_nodes(2)
     assert cluster.value("workload") == Workload("")
-    cluster.put("/tasks", b"foreign data")
+    cluster.put("/lab/tasks", b"foreign data")
     assert cluster.advance(1_000).value("workload") == Workload("")
     foreign = SimulatedCluster(lab=False)
-    foreign.put("/tasks", encode_json(make_spec("creating")))
+    foreign.put("/lab/tasks", encode_json(make_spec("creating")))
     assert foreign.advance(1_000).value("workload") == Workload("")
 
 
 def test_tasks_are_counted_as_waiting_assigned_or_done() -> None:
     cluster = WorkloadCluster()
-    cluster.put(f"/status/{task_name(2)}", encode_json(TaskResult("boreas", cluster.entry(2))))
+    cluster.put(f"/lab/status/{task_name(2)}", encode_json(TaskResult("boreas", cluster.entry(2))))
     value = cluster.advance(1_200).workload
     assert (value.state, value.tasks, value.created, value.waiting, value.assigned) == ("creating", 10, 6, 2, 1)
     assert (value.done, value.reassigned, value.task_duration_ms, value.located, value.violation_count) == (
@@ -98,8 +98,8 @@ def test_tasks_are_counted_as_waiting_assigned_or_done() -> None:
 
 def test_result_that_is_already_in_the_ledger_counts_once() -> None:
     cluster = WorkloadCluster()
-    cluster.put(f"/status/{task_name(2)}", encode_json(TaskResult()))
-    cluster.put("/status", encode_json(CompletedTasks(3, 0, [(0, 2)])))
+    cluster.put(f"/lab/status/{task_name(2)}", encode_json(TaskResult()))
+    cluster.put("/lab/status", encode_json(CompletedTasks(3, 0, [(0, 2)])))
     assert cluster.advance(1_200).workload.done == 3
 
 
@@ -114,10 +114,10 @@ def test_dead_worker_is_listed_while_it_has_tasks() -> None:
 
 def test_lost_and_duplicated_tasks_are_violations() -> None:
     cluster = WorkloadCluster()
-    cluster.put(f"/status/{task_name(2)}", encode_json(TaskResult()))
+    cluster.put(f"/lab/status/{task_name(2)}", encode_json(TaskResult()))
     cluster.advance(3_000)
-    cluster.delete(f"/tasks/{task_name(4)}")
-    cluster.put(f"/status/{task_name(3)}", encode_json(TaskResult()))
+    cluster.delete(f"/lab/tasks/{task_name(4)}")
+    cluster.put(f"/lab/status/{task_name(3)}", encode_json(TaskResult()))
     assert cluster.advance(3_000).workload.violation_count == 0, "no violation may be reported during the grace period"
     value = cluster.advance(5_000).workload
     assert {(violation.task, violation.kind) for violation in value.violations} == {(3, "duplicated"), (4, "lost")}
@@ -126,8 +126,8 @@ def test_lost_and_duplicated_tasks_are_violations() -> None:
 
 def test_duplicate_result_is_an_immediate_violation() -> None:
     cluster = WorkloadCluster()
-    cluster.put(f"/status/{task_name(2)}", encode_json(TaskResult()))
-    cluster.put(f"/status/{task_name(2)}", encode_json(TaskResult()))
+    cluster.put(f"/lab/status/{task_name(2)}", encode_json(TaskResult()))
+    cluster.put(f"/lab/status/{task_name(2)}", encode_json(TaskResult()))
     assert [(violation.task, violation.kind) for violation in cluster.advance(600).workload.violations] == [
         (2, "repeated")
     ]
@@ -136,8 +136,10 @@ def test_duplicate_result_is_an_immediate_violation() -> None:
 def test_stopped_workload_finishes_and_can_be_cleared() -> None:
     cluster = WorkloadCluster()
     for number in (2, 3, 4, 5):
-        cluster.put(f"/status/{task_name(number)}", encode_json(TaskResult()))
-    cluster.delete(f"/tasks/{task_name(4)}", f"/tasks/{task_name(5)}", f"/assign/{cluster.entry(2)}/{task_name(3)}")
+        cluster.put(f"/lab/status/{task_name(number)}", encode_json(TaskResult()))
+    cluster.delete(
+        f"/lab/tasks/{task_name(4)}", f"/lab/tasks/{task_name(5)}", f"/lab/assign/{cluster.entry(2)}/{task_name(3)}"
+    )
     set_created_count(cluster, 6)
     assert cluster.advance(600).workload.state == "creating"
     cluster.write_spec(make_spec("stopped"))
@@ -151,9 +153,9 @@ def test_results_do_not_flood_the_summary() -> None:
     cluster = WorkloadCluster()
     before = cluster.headline
     for number in range(2, 400):
-        cluster.put(f"/status/{task_name(number)}", encode_json(TaskResult()))
+        cluster.put(f"/lab/status/{task_name(number)}", encode_json(TaskResult()))
     assert cluster.advance(600).headline == before
-    assert isinstance(cluster.tree.get("/status"), Znode)
+    assert isinstance(cluster.tree.get("/lab/status"), Znode)
 
 
 def test_topic_changes_at_most_twice_a_second() -> None:
@@ -161,7 +163,7 @@ def test_topic_changes_at_most_twice_a_second() -> None:
     cluster.advance(600)
     topic_revisions = set()
     for number in range(2, 102):
-        cluster.put(f"/status/{task_name(number)}", encode_json(TaskResult()))
+        cluster.put(f"/lab/status/{task_name(number)}", encode_json(TaskResult()))
         cluster.advance(50)
         topic_revisions.add(cluster.topics.revision(parse_topic("workload")))
     assert len(topic_revisions) <= 11
@@ -172,9 +174,9 @@ def test_topic_changes_at_most_twice_a_second() -> None:
 
 def start_workload(cluster: SimulatedCluster) -> SimulatedCluster:
     """Write the znodes that Zooscope creates when it starts a workload of ten tasks."""
-    cluster.put("/assign", encode_json(Reassignments()))
-    cluster.put("/status", encode_json(CompletedTasks()))
-    cluster.put("/tasks", encode_json(make_spec("creating")))
+    cluster.put("/lab/assign", encode_json(Reassignments()))
+    cluster.put("/lab/status", encode_json(CompletedTasks()))
+    cluster.put("/lab/tasks", encode_json(make_spec("creating")))
     return cluster.advance(1_000)
 
 
@@ -194,8 +196,8 @@ def test_summary_reports_start_and_completion() -> None:
     ]
     set_created_count(cluster, 10)
     for number in range(10):
-        cluster.put(f"/status/{task_name(number)}", encode_json(TaskResult("boreas", "n_0000000000")))
-    cluster.put("/assign", encode_json(Reassignments(3)))
+        cluster.put(f"/lab/status/{task_name(number)}", encode_json(TaskResult("boreas", "n_0000000000")))
+    cluster.put("/lab/assign", encode_json(Reassignments(3)))
     last_result_at = cluster.now
     cluster.advance(3_000)
     assert cluster.summary[len(before) + 1 :] == [
@@ -212,13 +214,13 @@ def test_summary_reports_that_a_workload_was_stopped_and_cleared() -> None:
     start_workload(cluster)
     set_created_count(cluster, 6)
     cluster.advance(1_000)
-    entry = cluster.put("/tasks", encode_json(make_spec("stopped")), notify=False)
+    entry = cluster.put("/lab/tasks", encode_json(make_spec("stopped")), notify=False)
     set_created_count(cluster, 6)
     cluster.notify_changes([entry])
     assert cluster.advance(1_000).headline == (
         "The workload was stopped after creating 6 of 10 tasks. Existing tasks will still be completed (1)."
     )
-    cluster.put("/tasks", encode_json(WorkloadSpec()))
+    cluster.put("/lab/tasks", encode_json(WorkloadSpec()))
     assert cluster.advance(1_000).headline == (
         "The workload was cleared. At the last count, 0 of its 6 tasks were done (1)."
     )
@@ -227,7 +229,7 @@ def test_summary_reports_that_a_workload_was_stopped_and_cleared() -> None:
 def test_summary_reports_a_workload_that_was_already_running() -> None:
     cluster = WorkloadCluster()
     cluster.lab.workload._reported_run = ""
-    cluster.put(f"/tasks/{task_name(6)}", encode_json(Task(20)))
+    cluster.put(f"/lab/tasks/{task_name(6)}", encode_json(Task(20)))
     cluster.advance(1_000)
     assert cluster.headline == (
         "A workload of 10 tasks of 20 ms each is running. So far, it has created 6 tasks and completed 2. "
@@ -237,11 +239,11 @@ def test_summary_reports_a_workload_that_was_already_running() -> None:
 
 def test_manual_write_to_the_tasks_znode_is_reported_as_an_ordinary_change() -> None:
     cluster = make_idle_cluster()
-    cluster.put("/tasks", b"foreign data")
+    cluster.put("/lab/tasks", b"foreign data")
     cluster.advance(4_000)
-    assert cluster.headline == "/tasks was created (1)."
-    cluster.put("/tasks", b"again")
-    assert cluster.advance(4_000).headline == "/tasks was changed (1)."
+    assert cluster.headline == "/lab/tasks was created (1)."
+    cluster.put("/lab/tasks", b"again")
+    assert cluster.advance(4_000).headline == "/lab/tasks was changed (1)."
 
 
 def test_summary_reports_violations_on_completion() -> None:
@@ -249,8 +251,8 @@ def test_summary_reports_violations_on_completion() -> None:
     start_workload(cluster)
     set_created_count(cluster, 10)
     for number in range(10):
-        cluster.put(f"/status/{task_name(number)}", encode_json(TaskResult("boreas", "n_0000000000")))
-    cluster.put(f"/status/{task_name(4)}", encode_json(TaskResult("ceres", "n_0000000001")))
+        cluster.put(f"/lab/status/{task_name(number)}", encode_json(TaskResult("boreas", "n_0000000000")))
+    cluster.put(f"/lab/status/{task_name(4)}", encode_json(TaskResult("ceres", "n_0000000001")))
     assert cluster.advance(8_000).headline.endswith(
         "The workload completed 10 tasks in 1.0 s. 1 task was lost, duplicated or run twice (1)."
     )
