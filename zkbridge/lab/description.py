@@ -7,6 +7,7 @@ from pathlib import Path
 
 import msgspec
 
+from zkbridge.lab.paths import OPEN_ELECTION
 from zkbridge.lab.variants import CHAIN
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import Member
@@ -59,6 +60,7 @@ class LabInfo(msgspec.Struct, frozen=True):
             tick_ms=self.tick_ms,
             election="" if hidden.hides(self.election) else self.election,
             registry="" if hidden.hides(self.registry) else self.registry,
+            open_election="" if hidden.hides(OPEN_ELECTION) else OPEN_ELECTION,
         )
 
 

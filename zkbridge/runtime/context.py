@@ -34,6 +34,7 @@ class ClusterProfile:
         election: The path of the election that the diagram shows as its main group. If this is None, the main group is
             chosen from the detected groups.
         registry: The path of the service registry that belongs to ``election``.
+        open_election: The path of an election for the users' programs. Any sequential child is a candidate.
     """
 
     is_managed: bool = False
@@ -44,6 +45,7 @@ class ClusterProfile:
     tick_ms: int = 0
     election: Path | None = None
     registry: Path = ""
+    open_election: Path = ""
 
 
 @dataclass

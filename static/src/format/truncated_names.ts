@@ -92,6 +92,18 @@ function findTailStart(text: string, siblings: readonly string[]): number {
   return wouldHideDistinctWord ? distinctStart : defaultStart;
 }
 
+/**
+ * Renders a member's name for a narrow place. It omits a URL's scheme, and gives up what it shares with `siblings`
+ * first, so that "http://localhost:8081" can become "loc…8081".
+ */
+export function renderDistinctName(name: string, siblings: readonly string[]): TemplateResult {
+  const shorten = (text: string): string => escapeInvisible(text).replace(/^https?:\/\/(?=.)/, "");
+  const text = shorten(name);
+  const start = alignToCodePoint(text, findDistinctPart(text, siblings.map(shorten)));
+  if (!start) return html`${text}`;
+  return html`<span class="distinct-name"><span>${text.slice(0, start)}</span><span>${text.slice(start)}</span></span>`;
+}
+
 /** Renders a sentence, truncating the names and paths in it that have 25 or more characters. */
 export function renderTruncatedSentence(sentence: string): unknown[] {
   // The pattern matches a long word without its trailing punctuation. Because the pattern has a capturing group,

@@ -2,6 +2,9 @@
 import type { Node, Summary } from "./protocol";
 import type { ViewState } from "./view";
 
+/** The path of the demo's election for the users' own programs. */
+export const OPEN_ELECTION = "/election";
+
 /**
  * Returns whether the overview has a list of the applications that use ZooKeeper, instead of the diagram. The list is
  * the default. The diagram is shown in the demo lab.

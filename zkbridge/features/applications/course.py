@@ -6,9 +6,39 @@ implement both. The master-worker example comes from the O'Reilly ZooKeeper book
 
 from __future__ import annotations
 
-from zkbridge.features.applications.declarations import SEQUENCE, ApplicationStatus, Declaration, ZnodeView
+from zkbridge.features.applications.declarations import (
+    SEQUENCE,
+    ApplicationStatus,
+    Declaration,
+    ZnodeView,
+    read_text_names,
+)
+from zkbridge.model.text import sanitize_name
 
 ELECTION = Declaration("course", rf"c_{SEQUENCE}", "election", is_ordered=True)
+
+
+def _read_any_election(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
+    """Read the candidates. Many programs sort them by name, which differs from the numbers if prefixes are mixed."""
+    if not matches and any(root):
+        return None  # These clients elect their leader in another way.
+    status = read_text_names(root, matches)
+    by_name = sorted(matches, key=lambda znode: znode.name)
+    if by_name and by_name[0] is not matches[0]:
+        message = (
+            f"The leader is unclear: {sanitize_name(matches[0].name)} has the lowest number, "
+            f"but {sanitize_name(by_name[0].name)} is first by name."
+        )
+        return status._replace(first_by_name=by_name[0], message=message, may_be_empty=True)
+    if len(by_name) > 1 and by_name[1] is not matches[1]:
+        return status._replace(message=f"Sorted by name, {sanitize_name(by_name[1].name)} is next instead.")
+    return status
+
+
+# This pattern would match every queue, so it applies only at a path that is known to be an election.
+ANY_ELECTION = Declaration(
+    "sequential znodes", rf".*\d{{10}}|.*{SEQUENCE}", "election", _read_any_election, is_ordered=True
+)
 
 
 def _read_registry(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:

@@ -426,6 +426,8 @@ class ApplicationStatus(NamedTuple):
     has_workload: bool = False
     # What users should know before they edit, import or restore znodes. List the most specific subtrees first.
     write_warnings: Sequence[WriteWarning] = ()
+    # In a queue: the member whose name sorts first, if another has the lowest number. The leader is then unknown.
+    first_by_name: ZnodeView | None = None
     # The leader of each shard by the shard's name, or '' while it has none. Changes become events.
     shard_leaders: Mapping[str, str] = {}
 

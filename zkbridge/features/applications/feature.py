@@ -41,9 +41,12 @@ class ApplicationsFeature:
     def __init__(self, context: Context, *, is_one_shot: bool = False) -> None:
         self._context = context
         profile = context.profile
-        self._layouts = (
-            {} if profile.election is None else {profile.election: course.ELECTION, profile.registry: course.REGISTRY}
+        layouts = (
+            (profile.election, course.ELECTION),
+            (profile.registry, course.REGISTRY),
+            (profile.open_election, course.ANY_ELECTION),
         )
+        self._layouts = {path: declaration for path, declaration in layouts if path}
         shows_every_lock = is_one_shot or profile.is_managed or profile.is_data_directory
         self.detector = ApplicationDetector(
             context.tree,

@@ -391,6 +391,7 @@ def _create_group(
         is_layout_certain=declaration.is_unambiguous,
         evidence=reason,
         is_queue=declaration.is_ordered,
+        first_by_name=status.first_by_name.path if status.first_by_name is not None else "",
         leader_title=declaration.role or ("holder" if declaration.kind == "lock" else ""),
         name=sanitize_name(status.name or _default_name(path) or declaration.title),
         product="" if declaration in RECIPES else declaration.title,
@@ -406,6 +407,8 @@ def _create_group(
 
 def _find_leader(declaration: Declaration, status: ApplicationStatus, members: list[Member]) -> Member | None:
     """Return the leader, which need not be among the members that the declaration returned."""
+    if status.first_by_name is not None:
+        return None
     if status.leader is None:
         first = members[0] if declaration.is_ordered and members else None
         return first if first is not None and first.session and not first.is_reader else None
@@ -497,7 +500,7 @@ def _get_state(group: Group, *, is_partial: bool, is_changing: bool) -> Applicat
         return "unknown"
     if is_changing:
         return "changing"
-    if not group.members and group.kind != "lock":
+    if group.first_by_name or (not group.members and group.kind != "lock"):
         return "unknown"
     return "detected"
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
+from zkbridge.features.applications import course
 from zkbridge.features.applications.declarations import (
     Declaration,
     DeclarationIndex,
@@ -120,17 +121,16 @@ class GroupReader:
 
         matched = self._matches.get(path)
         candidates = sorted(matched, key=rank)
+        if (pinned := self._pinned.get(path)) is not None:
+            # The course's pattern would omit the candidates that have another prefix.
+            return [*(candidate for candidate in candidates if candidate is not course.ELECTION), pinned]
         current = self._declarations.get(path)
         default = self._index.find_by_default_root(path)
-        if current is default and not (self._known.had_members(path) or path in self._pinned):
+        if current is default and not self._known.had_members(path):
             current = None  # Other software may have just created a znode of that name.
         # An application without anchors cannot be recognized while it has no members. Keep the declaration that last
         # matched as a candidate. So too if the anchor is next to the members: Hadoop deletes it when it stops.
-        if (
-            current is not None
-            and path != "/"
-            and (path in self._pinned or not (current.anchors and current.is_nested))
-        ):
+        if current is not None and path != "/" and not (current.anchors and current.is_nested):
             candidates.append(current)
         is_visible = path not in self._tree.unreadable and path not in self._hidden.parents
         if default is not None and is_visible and default.owned_children.issuperset(self._tree.names(path)):

@@ -427,7 +427,7 @@ class GroupHistory:
                 detail=detail,
             )
         elif (group.is_layout_certain and not history.is_lock) or previous_length_ms >= MIN_LOCK_TERM_MS:
-            if current and current.leader:
+            if current and current.leader and not group.first_by_name:
                 self._report("application-leader-lost", group, interval, current.leader, current.session, history.role)
             if new.leader:
                 self._report("application-leader-elected", group, interval, new.leader, new.session, history.role)
@@ -571,9 +571,9 @@ def _fill_in_timelines(terms: list[Leadership]) -> list[Leadership]:
 
 
 def _expects_leader(group: Group) -> bool:
-    """Return whether the group should have exactly one leader. Shared locks and memberships have none."""
+    """Return whether the group should show exactly one leader. Shared locks and memberships have none."""
     is_exclusive = group.kind == "election" or (group.kind == "lock" and group.is_queue)
-    return is_exclusive and not any(member.is_reader for member in group.members)
+    return is_exclusive and not group.first_by_name and not any(member.is_reader for member in group.members)
 
 
 def _identify(term: Leadership) -> str:

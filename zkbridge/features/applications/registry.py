@@ -59,7 +59,7 @@ _COURSE = (course.MASTER_AND_WORKERS, course.ELECTION, course.REGISTRY)
 _LIBRARY_RECIPES = (*recipes.DOCUMENTED, *recipes.CURATOR, *recipes.KAZOO)
 
 # These layouts do not tell which software uses them.
-RECIPES = frozenset((*_COURSE, *_LIBRARY_RECIPES))
+RECIPES = frozenset((*_COURSE, course.ANY_ELECTION, *_LIBRARY_RECIPES))
 
 DECLARATIONS = (
     *load_plugins(),

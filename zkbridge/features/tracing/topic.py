@@ -6,7 +6,7 @@ takes part in an election or a lock.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from functools import partial
 
 import msgspec
@@ -43,6 +43,9 @@ _MAYBE_HERD = Assessment(
 _ON_DEMAND = Assessment("unknown", explain_needs_mirror("Checking a client").message)
 _JUST_CONNECTED = Assessment("unknown", "Has just connected.")
 _JUST_JOINED = Assessment("unknown", "Has just joined.")
+
+# The key holds the arguments of `TracingTopic._build_ranking`.
+_Rankings = dict[tuple[Path, bool], verdict.Ranking | None]
 
 
 class _ClientResult(msgspec.Struct):
@@ -150,7 +153,7 @@ class TracingTopic:
 
     def assess_clients(self) -> bool:
         """Assess all clients against the tree, and return whether any result changed. The tree must be up to date."""
-        rankings: dict[Path, verdict.Ranking | None] = {}
+        rankings: _Rankings = {}
         self._disconnected_at = {
             client.session: client.disconnected_at
             for client in self.clients.values()
@@ -222,18 +225,17 @@ class TracingTopic:
 
         return client.map_paths(show)
 
-    def _assess_client(
-        self, client: ClientTrace, previous: _ClientResult | None, rankings: dict[Path, verdict.Ranking | None]
-    ) -> _ClientResult:
+    def _assess_client(self, client: ClientTrace, previous: _ClientResult | None, rankings: _Rankings) -> _ClientResult:
         if client.untraceable_reason:
             return _ClientResult(Assessment("unknown", f"It {client.untraceable_reason}."))
         own_paths = [path for path in self._own_paths(client) if get_sequence_number(name_of(path)) is not None]
         results: list[_ClientResult] = []
         for path in sorted(own_paths, key=_sequence_key, reverse=True):
             parent = parent_of(path)
-            if parent not in rankings:
-                rankings[parent] = self._build_ranking(parent)
-            ranking = rankings[parent]
+            key = (parent, bool(verdict.LIBRARY_ZNODE_NAME.match(name_of(path))))
+            if key not in rankings:
+                rankings[key] = self._build_ranking(*key)
+            ranking = rankings[key]
             if ranking is None or path not in ranking.positions:
                 results.append(_ClientResult(_MAYBE_HERD if parent in client.child_watches else _NOT_AN_ELECTION))
                 continue
@@ -275,11 +277,16 @@ class TracingTopic:
                     own_paths.add(path)
         return own_paths
 
-    def _build_ranking(self, parent: Path) -> verdict.Ranking | None:
-        """Return the candidates under ``parent``, or None if ``parent`` is not a known election or lock."""
-        names = self._tree.names(parent)
+    def _build_ranking(self, parent: Path, is_for_library: bool) -> verdict.Ranking | None:
+        """Return the candidates under ``parent``, or None if ``parent`` is not a known election or lock.
+
+        The recipes of Curator and kazoo do not wait for the candidates of other programs.
+        """
+        names: Collection[str] = self._tree.names(parent)
         if len(names) > MAX_CANDIDATES:
             return None
+        if is_for_library:
+            names = [name for name in names if verdict.LIBRARY_ZNODE_NAME.match(name)]
         group = self._detector.get(parent)
         reader_paths = (
             {member.path for member in group.members if member.is_reader} if group is not None else set[Path]()
@@ -293,7 +300,7 @@ class TracingTopic:
         ):
             self._elections.add(parent)
         if group is not None and group.is_queue:
-            return verdict.Ranking(candidates) if group.kind in ("election", "lock") else None
+            return verdict.Ranking(candidates, group.first_by_name) if group.kind in ("election", "lock") else None
         is_election = None
         if group is None or not group.kind:
             is_election = verdict.is_election_by_name(parent, [name_of(path) for path in paths])

@@ -64,10 +64,11 @@ class Candidate(NamedTuple):
 
 
 class Ranking:
-    """The candidates of an election or lock, ordered by sequence number."""
+    """The candidates of an election or lock, ordered by sequence number. See `Group.first_by_name`."""
 
-    def __init__(self, candidates: Sequence[Candidate]) -> None:
+    def __init__(self, candidates: Sequence[Candidate], first_by_name: Path = "") -> None:
         self.candidates = candidates
+        self.first_by_name = first_by_name
         self.positions = {candidate.path: position for position, candidate in enumerate(candidates)}
 
 
@@ -258,7 +259,12 @@ def _assess(
     if not ahead:
         if ranking.positions[path]:
             return Assessment("right", "Shares the lock with its predecessors.")
-        return _assess_first(client, activity, herd_note, has_helper(path))
+        if len(watched) == 1 and watched[0] == _predecessors_by_text(path, ranking)[0]:
+            message = (
+                f"Sorts names as text, not by sequence number: waits for {name_of(watched[0])}, which is behind it."
+            )
+            return None if _is_busy(client, activity) else _sticky_mistake(message, _SORT_NUMERICALLY)
+        return _assess_first(client, activity, _describe_first(ranking) + herd_note, has_helper(path))
     if watched_predecessor is not None:
         message = f"Watches its predecessor, {name_of(watched_predecessor.path)}."
         if not watched_predecessor.session:
@@ -277,10 +283,18 @@ def _assess(
     )
 
 
-def _assess_first(client: ClientTrace, activity: QueueActivity, herd_note: str, has_helper: bool) -> Assessment | None:
-    """Assess the first candidate, based on whether it has verified that it is the leader."""
+def _describe_first(ranking: Ranking) -> str:
+    if ranking.first_by_name:
+        return (
+            f"Has the lowest sequence number, but programs that sort by name choose {name_of(ranking.first_by_name)}."
+        )
+    return "Has the lowest sequence number, so it leads."
+
+
+def _assess_first(client: ClientTrace, activity: QueueActivity, if_right: str, has_helper: bool) -> Assessment | None:
+    """Assess the first candidate. If it has verified that it is first, the message is ``if_right``."""
     if activity.last_read_at and not activity.deleted_sibling and activity.predecessor_count <= 0:
-        return Assessment("right", f"Has the lowest sequence number, so it leads.{herd_note}")
+        return Assessment("right", if_right)
     if _is_busy(client, activity):
         return None
     if not activity.last_read_at:

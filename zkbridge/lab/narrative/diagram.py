@@ -49,6 +49,7 @@ class LabDiagram(DiagramRenderer):
         )
         self._correlator = correlator
         self._faults = faults
+        self._open_election = features.context.profile.open_election
         # Maps znode paths to classroom participants. Their state comes from the classroom process, not the servers.
         self._participants: dict[Path, Participant] = {}
         # The events that ended memberships, by znode. A tombstone can outlast the event log.
@@ -113,6 +114,11 @@ class LabDiagram(DiagramRenderer):
         return sum(group_slots.dismiss(member_id) for group_slots in self._slots) > 0
 
     # Queries
+
+    @property
+    def default_group(self) -> Path:
+        """The nodes' election, or the users' own if the lab has no nodes, not even dead ones."""
+        return self._open_election if self._open_election and not self._slots.main.slots else super().default_group
 
     @property
     def main_leader(self) -> str:

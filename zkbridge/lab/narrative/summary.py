@@ -29,6 +29,7 @@ from zkbridge.lab.narrative.log import chronological_key, iter_causes
 from zkbridge.lab.narrative.sentence import Sentence
 from zkbridge.lab.narrative.types import Event
 from zkbridge.lab.node_names import is_node
+from zkbridge.lab.paths import OPEN_ELECTION
 from zkbridge.model.text import capitalize_name, format_count, format_timeout, sanitize_name
 from zkbridge.model.znode import common_ancestor, parent_of
 from zkbridge.protocol.base import Ms, Path
@@ -601,9 +602,17 @@ class SummaryBuilder:
             if woken_count > 1:
                 sentence.text(f" {woken_count} nodes woke up where one was enough (herd effect).")
             is_pending |= self._write_group_leader(sentence, chain, group)
+        if any(event.group == OPEN_ELECTION for event in events):
+            self._write_unclear_leader(sentence, self._correlator.groups.get(OPEN_ELECTION))
         if involves_ensemble:
             is_pending |= self._write_ensemble_state(sentence, chain)
         return is_pending
+
+    def _write_unclear_leader(self, sentence: Sentence, group: Group | None) -> None:
+        if group is not None and group.first_by_name:
+            sentence.text(" The leader of ").znode(group.path, full_path=True).text(" is unclear: ")
+            sentence.znode(group.members[0].path).text(" has the lowest number, but ")
+            sentence.znode(group.first_by_name).text(" is first by name.")
 
     def _write_session_state(self, sentence: Sentence, events: list[Event], subject: str) -> bool:
         """Describe the state of a node's session, and return whether the session is expected to end."""
@@ -649,7 +658,7 @@ class SummaryBuilder:
         """Name the group's leader, and return whether that leader has failed and is about to be replaced."""
         correlator = self._correlator
         group_state = correlator.groups.get(group)
-        if group_state is None or group_state.kind not in ("election", "lock"):
+        if group_state is None or group_state.kind not in ("election", "lock") or group_state.first_by_name:
             return False
         subject = correlator.leader_of(group)
         writer = ClauseWriter(sentence, correlator)
@@ -775,13 +784,16 @@ class SummaryBuilder:
             return True
         # Describe the groups with a leader first, then other recognized groups.
         groups = sorted(
-            correlator.groups.values(), key=lambda group: (not group.leader, not group.kind, group.kind, group.path)
+            (group for group in correlator.groups.values() if group.members or group.path != OPEN_ELECTION),
+            key=lambda group: (not group.leader, not group.kind, group.kind, group.path),
         )
+        if not any(group.members for group in groups):
+            groups = []
         for group in groups[:_MAX_DESCRIBED_GROUPS]:
             self._write_group(sentence, group, chain.latest_at)
         if not groups:
             znodes = format_count(initial.znode_count, "znode")
-            sentence.separate().text(f"The tree has {znodes}; no election, lock or other group was detected.")
+            sentence.separate().text(f"The tree has {znodes}; no client is in an election, lock or other group.")
         elif omitted_count := sum(bool(group.kind) for group in groups[_MAX_DESCRIBED_GROUPS:]):
             sentence.text(
                 f" There {'is' if omitted_count == 1 else 'are'} {format_count(omitted_count, 'more group')}."
@@ -810,6 +822,7 @@ class SummaryBuilder:
                 verb = "owns" if session_count == 1 else "own"
                 sentence.text(f"{format_count(session_count, 'session')} {verb} ephemeral znodes in ")
             sentence.znode(group.path, full_path=True).text(".")
+            self._write_unclear_leader(sentence, group)
             return
         subject = self._correlator.leader_of(group.path)
         writer = ClauseWriter(sentence, self._correlator)

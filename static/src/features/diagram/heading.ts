@@ -74,7 +74,7 @@ function getCaptionText(view: ViewState, earlierEntry: SummaryEntry | null, opti
   return view.diagram ? describeGroup(view.diagram, getDisplayedGroup(view), options) : "";
 }
 
-const MAX_OPTION_PATH_LENGTH = 17;
+const MAX_OPTION_PATH_LENGTH = 21;
 const MAX_REMOVED_PATH_LENGTH = 60;
 
 /**
@@ -151,6 +151,10 @@ function describeLockOrElection(
   if (diagram.blocked_by) {
     const role = group?.kind === "lock" ? "lock holder" : "leader";
     return `No ${role}: no session owns ${abbreviateZnode(diagram.blocked_by)}, the lowest number.`;
+  }
+  if (group?.first_by_name) {
+    const [lowest, first] = [group.members[0]!.path, group.first_by_name].map(abbreviateZnode);
+    return `Leader unclear: ${lowest} has the lowest number, but ${first} is first by name.`;
   }
   if (group && isApplicationSpecific(group)) return describeApplication(diagram, group);
   const watches = brief ? "" : describeWatches(diagram, now);

@@ -3,6 +3,7 @@
 import { html, nothing, svg, type TemplateResult } from "lit";
 import { escapeInvisible, renderZnodeName } from "../../format/names";
 import { nameOf } from "../../format/paths";
+import { renderDistinctName } from "../../format/truncated_names";
 import {
   getMemberNote,
   getSessionFraction,
@@ -43,6 +44,7 @@ export function renderNode(node: Node, { view, diagram, columns, namesServer, st
   const isRival = getRivalLeaders(diagram).includes(node);
   const znodeName = node.state === "starting" ? "" : nameOf(node.znode ?? "");
   const server = namesServer && node.state !== "dead" ? node.server : "";
+  const names = Object.values(diagram.nodes).map(({ name }) => name);
   const note = getMemberNote(view, node);
   const lines = getNodeStatusLines(node, diagram, view.now, note);
   return html`<div class="node is-${state} ${isRival ? "rival" : ""}" data-slot=${node.slot}>
@@ -55,8 +57,8 @@ export function renderNode(node: Node, { view, diagram, columns, namesServer, st
       @click=${() => view.dispatch({ type: "select", selection })}
     >
       ${renderSymbol(node, diagram, view.now, state === "leader" || isRival)}
-      <bdi class="node-name" data-tooltip=${view.status?.lab ? nothing : escapeInvisible(node.name)}
-        >${escapeInvisible(node.name)}</bdi
+      <bdi class="node-name" data-tooltip=${node.lab?.is_managed ? nothing : escapeInvisible(node.name)}
+        >${renderDistinctName(node.name, names)}</bdi
       >
       ${znodeName && znodeName !== node.name ? html`<span class="znode">${renderZnodeName(znodeName)}</span>` : nothing}
       ${lines.map(({ text, tone }) => html`<span class="line ${tone}">${text}</span>`)} ${renderWorkloadBar(view, node)}

@@ -6,7 +6,7 @@ import { customElement, property } from "lit/decorators.js";
 import { repeat } from "lit/directives/repeat.js";
 import { sortServers } from "../../format/servers";
 import { getClockIntervalMs } from "../../live/nodes";
-import { hasApplicationList, overviewHooks } from "../../live/overview";
+import { hasApplicationList, OPEN_ELECTION, overviewHooks } from "../../live/overview";
 import type { Node, Picture } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
@@ -154,6 +154,7 @@ function renderStage(view: ViewState, widthPx: number, picture: Picture | undefi
 
 function getEmptyMessage({ diagram, status }: ViewState): string {
   if (!diagram) return "The nodes have not been loaded yet.";
+  if (status?.lab && diagram.group === OPEN_ELECTION) return "Programs that join /election appear here.";
   if (status?.lab) return "No nodes. Add one.";
   return diagram.group ? "This group has no members now." : "No election or membership found yet.";
 }

@@ -3,6 +3,7 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { escapeInvisible } from "../../format/names";
 import { formatDuration, formatTimeAgo } from "../../format/times";
+import { OPEN_ELECTION } from "../../live/overview";
 import type { ViewState } from "../../live/view";
 import { timeTravelLink } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
@@ -41,7 +42,17 @@ export class SummaryPanel extends AppComponent {
       ({ target_kind: kind, event }) => kind === "server" && event,
     );
     return html`${marker && link("Messages", { tab: "messages", activity: marker.at.toFixed(0) })}
+      ${this.renderElectionLink()}
       <p class="summary-scenarios"><span>New to ZooKeeper? Try the</span> ${link("Scenarios")}</p>`;
+  }
+
+  /** Links to the election of the users' own programs, and from there back to that of the lab's nodes. */
+  private renderElectionLink(): unknown {
+    const { diagram, groups } = this.view;
+    const link = (group: string, label: string) => renderLink(this, { group }, label, "text-link summary-election");
+    if (diagram?.group === OPEN_ELECTION) return diagram.default_group !== OPEN_ELECTION ? link("", "Lab nodes") : nothing;
+    const count = groups?.groups[OPEN_ELECTION]?.members.length;
+    return count === undefined ? nothing : link(OPEN_ELECTION, count ? `Your election (${count})` : "Your election");
   }
 
   protected override updated(): void {

@@ -3,6 +3,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import { escapeInvisible } from "../../format/names";
+import { renderDistinctName } from "../../format/truncated_names";
 import { formatZxid } from "../../format/numbers";
 import { formatDuration, formatTimeOfDay } from "../../format/times";
 import type { Lane, Span, SummaryEntry, Timeline, TimelineEvent } from "../../live/protocol";
@@ -33,6 +34,7 @@ export function renderLanes(
 
   const usedIds = new Set(["ensemble", ...[...events, ...spans].map(({ lane }) => lane)]);
   const lanes = timeline.lanes.filter(({ id }) => usedIds.has(id));
+  const names = timeline.lanes.map(({ name }) => name);
   const getRank = ({ id }: Lane): number => {
     if (id === "ensemble") return 0;
     return lanes.length > MAX_UNSORTED_LANES && steps.some(({ lane }) => lane === id) ? 1 : 2;
@@ -72,7 +74,7 @@ export function renderLanes(
     const isSelected = view.selection?.kind === "node" && view.selection.id === id;
     const laneSteps = steps.filter(({ lane }) => lane === id);
     return html`<div class="lane ${id === "ensemble" ? "of-ensemble" : ""} ${isSelected ? "selected" : ""}">
-      <bdi class="lane-name">${escapeInvisible(name)}</bdi>
+      <bdi class="lane-name">${renderDistinctName(name, names)}</bdi>
       <div class="lane-track">
         ${spans.filter(({ lane, kind }) => lane === id || kind === "gap").map(renderSpan)}
         ${repeat(
