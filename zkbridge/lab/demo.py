@@ -114,7 +114,8 @@ class Demo(Site):
             self.lab.launch(lab_servers.program(number))
         self.lab.launch(self._build_storage_program())
         self.lab.launch(self._build_classroom_program())
-        await self.start_bridges("--lab", str(self.run_dir.path), *self.start_tracing_proxy(self.ensemble.hosts))
+        trace_options = self.start_tracing_proxy(self.ensemble.hosts, "--hide-config")
+        await self.start_bridges("--lab", str(self.run_dir.path), *trace_options)
 
     async def wait_until_ready(self) -> None:
         """Wait for a quorum, start the nodes, and then wait until the nodes and the bridge are ready."""

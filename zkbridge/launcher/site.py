@@ -309,10 +309,10 @@ class Site(ABC):
         local_host = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(host, host)
         await self.wait_for("web", lambda: readiness.serves_http(local_host, port, "/livez"), "the web process")
 
-    def start_tracing_proxy(self, hosts: str) -> list[str]:
+    def start_tracing_proxy(self, hosts: str, *options: str) -> list[str]:
         """Start the tracing proxy in front of the servers ``hosts``, and return the arguments that the bridge needs.
 
-        The proxy listens on the same host as the dashboard.
+        The proxy listens on the same host as the dashboard. ``options`` are added to its command line.
 
         Raises:
             StartupError: No port is free.
@@ -324,7 +324,7 @@ class Site(ABC):
         self.trace_address = format_address(self.address.reachable_host, self._trace_listener.getsockname()[1])
         feed_socket = str(self.run_dir.sockets / "trace.sock")
         command = [sys.executable, "-m", "zkbridge.features.tracing.proxy", "--fd", str(self._trace_listener.fileno())]
-        command += ["--zookeeper", hosts, "--socket", feed_socket]
+        command += ["--zookeeper", hosts, "--socket", feed_socket, *options]
         program = self._build_helper("trace", command, respawn=True, needed_secrets=())
         self.supervisor.launch(msgspec.structs.replace(program, listener=self._trace_listener.fileno()))
         return ["--trace", self.trace_address, feed_socket]
