@@ -34,6 +34,10 @@ SLOW_PATHS = (
     "tests/integration/",
 )
 
+# The API in this process includes the lab's. Modules read this when they are imported, which the conftest.py of a
+# directory that is named on the command line does before `pytest_configure`.
+django.conf.settings.HAS_LAB = True
+
 
 def pytest_configure(config: pytest.Config) -> None:
     settings.register_profile(
@@ -47,9 +51,6 @@ def pytest_configure(config: pytest.Config) -> None:
         suppress_health_check=[HealthCheck.too_slow],
     )
     settings.load_profile("zooscope")
-
-    # The API in this process includes the lab's. The URLs depend on this, so it must be set before they are imported.
-    django.conf.settings.HAS_LAB = True
 
     # By default, the garbage collector takes a tenth of the time, mostly to scan modules and collected tests.
     gc.set_threshold(20_000)
