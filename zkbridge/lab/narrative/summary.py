@@ -36,6 +36,7 @@ from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.ensemble import Quorum
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.narrative import INITIAL_ENTRY_ID, MarkerTarget, SentencePart, Summary, SummaryEntry
+from zkbridge.protocol.znodes import get_sequence_number
 
 MAX_ENTRIES = 50
 
@@ -677,8 +678,7 @@ class SummaryBuilder:
         if election is None or election not in chain.events or is_implied(election):
             sentence.text(" ")
             writer.write_name(subject)
-            is_unchanged = election is None or election.at < chain.at
-            sentence.text(f" {format_leading_verb(group_state, 'still' if is_unchanged else 'now')} ")
+            sentence.text(f" {format_leading_verb(group_state, _choose_adverb(chain, group_state, election))} ")
             sentence.znode(group, full_path=True).text(".")
         return False
 
@@ -847,6 +847,24 @@ _FAULT_STATES: dict[type[Event], str] = {
     ev.LinkPartitioned: "is partitioned",
     ev.ProcessStopping: "is shutting down",
 }
+
+
+def _choose_adverb(chain: EventChain, group: Group, election: Event | None) -> str:
+    """Return 'still' if the leader is known to have led before the chain, 'now' if it did not, and otherwise ''."""
+    leader_number = get_sequence_number(group.leader) or 0
+    has_lost_predecessor = group.is_queue and any(
+        isinstance(event, ev.EphemeralDeleted)
+        and event.group == group.path
+        and (number := get_sequence_number(event.path)) is not None
+        and number < leader_number
+        for event in chain.events
+    )
+    if has_lost_predecessor:
+        return "now"
+    # No election is logged while the successor is disconnected, as after a pause of the whole machine.
+    if election is None:
+        return ""
+    return "still" if election.at < chain.at else "now"
 
 
 def _action_key(action: ev.Action) -> object:

@@ -248,3 +248,13 @@ def test_entries_stay_short_when_many_nodes_fail() -> None:
     assert sentences[1].endswith("and ZooKeeper deleted c_0000000000 (3). mars now leads /lab/election.")
     assert sentences[-1].endswith("mars's watch fired (3), and it leads /lab/election (4).")
     assert cluster.now > START_MS
+
+
+def test_disconnected_successor_is_not_said_to_lead_still() -> None:
+    """When the whole machine has been paused, each node has lost its connection before the first session expires."""
+    cluster = SimulatedCluster().start_nodes(3)
+    cluster.report("boreas", "suspended")
+    cluster.advance(100).expire("atlas")
+    assert "boreas now leads" in cluster.advance(100).headline
+    cluster.advance(10_000).expire("ceres")
+    assert "still leads" not in cluster.advance(100).headline
