@@ -10,17 +10,21 @@ Candidates that were already in the election stay there, ahead of these.
 from __future__ import annotations
 
 import asyncio
-from contextlib import AsyncExitStack
+import random
+import re
+import string
+from contextlib import AsyncExitStack, suppress
 
+from zkbridge.features.applications.declarations import UUID
+from zkbridge.features.tracing.verdict import name_prefix
 from zkbridge.lab.scenarios.driver import LabDriver, ScenarioError
-from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS
 from zkbridge.lab.scenarios.script import Scenario, Script
 from zkbridge.lab.scenarios.watcher import open_watcher
 from zkbridge.model.znode import join, name_of, parent_of
 from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.editing import OPEN_ACL
 from zkbridge.protocol.tracing import TracedClient, Tracing
-from zkbridge.protocol.znodes import Children
+from zkbridge.protocol.znodes import Children, get_sequence_number
 from zkbridge.zookeeper.requests import CreateRequest
 
 OTHER_CANDIDATES = 4
@@ -34,6 +38,9 @@ RESTART_TIMEOUT_SECONDS = 60.0
 # How long to wait before concluding that the client was not notified. A notification normally takes milliseconds.
 NOTIFICATION_WAIT_SECONDS = 1.0
 
+# A UUID, with or without hyphens, or a session ID in decimal or hexadecimal.
+_UNIQUE_ID = re.compile(rf"{UUID}|[0-9a-fA-F]{{12,}}")
+
 
 async def play(script: Script) -> None:
     script.stops_at_failed_check = False
@@ -42,12 +49,13 @@ async def play(script: Script) -> None:
     group = client.group
     if not group or client.disconnected_at is not None:
         raise ScenarioError(f"{_format_name(client)} is not in an election. Let it join one, and test it again.")
+    prefix = _find_prefix(driver, client)
     script.show(_describe("In the election", client), driver.draw_nodes(group))
     async with AsyncExitStack() as cleanup:
         others: list[tuple[Path, AsyncExitStack]] = []
         await script.proceed(f"Adding {OTHER_CANDIDATES} candidates, and expiring the client's session")
         for number in range(1, OTHER_CANDIDATES + 1):
-            others.append(await _join(driver, group, f"other-{number}", cleanup))
+            others.append(await _join(driver, join(group, replace_unique_ids(prefix)), f"other-{number}", cleanup))
         expired_at = driver.now
         await driver.call("session.expire", id=client.session)
         client = await _wait_for_rejoin(script, client, expired_at)
@@ -56,8 +64,7 @@ async def play(script: Script) -> None:
         removed_path, _ = others[-1]
         _require_predecessor(driver, client, removed_path)
         changed_at = await _leave(driver, others, index=-1)
-        client = await _wait_for_verdict(driver, client, changed_at)
-        script.show(_describe("After its predecessor left", client), driver.draw_nodes(group))
+        client = await _observe(script, "After its predecessor left", client, changed_at)
         predecessor_path, _ = others[-1]
         predecessor = name_of(predecessor_path)
         script.check("Watch after its predecessor left", predecessor, _format_watches(client, removed_path))
@@ -68,7 +75,7 @@ async def play(script: Script) -> None:
         notifications = [
             step
             for step in _read_client(driver, client.session).steps
-            if step.at >= changed_at and step.operation.startswith("event:")
+            if step.at >= changed_at and step.operation.startswith("event:") and _is_in_election(step.path, group)
         ]
         outcome = "was notified" if notifications else "was not notified"
         script.show(f"A candidate in the middle left, and {_format_name(client)} {outcome}.", driver.draw_nodes(group))
@@ -77,24 +84,41 @@ async def play(script: Script) -> None:
         script.report("Dropping its connection")
         changed_at = driver.now
         await driver.context.drop_connection(client.session)
-        await driver.wait_until(
-            "the client reconnects",
-            lambda: _has_reconnected(_read_client(driver, client.session), changed_at),
-            EXPIRY_TIMEOUT_SECONDS,
-        )
-        client = await _wait_for_verdict(driver, client, changed_at)
-        script.show(_describe("After its connection dropped", client), driver.draw_nodes(group))
+        client = await _observe(script, "After its connection dropped", client, changed_at)
         script.check("Watch after reconnecting", predecessor, _format_watches(client, removed_path))
 
         script.report("Removing the remaining added candidates")
         # Its predecessor leaves last, so that the client has to react only once.
         while others:
             changed_at = await _leave(driver, others, index=0)
-        client = await _wait_for_verdict(driver, client, changed_at)
-        script.show(_describe("After the added candidates left", client), driver.draw_nodes(group))
-        script.check("Final verdict", "right", client.verdict)
-        if client.position != 1:
+        client = await _observe(script, "After the added candidates left", client, changed_at)
+        script.check("Final verdict", "right", client.verdict if client.verdict_at >= changed_at else "no reaction")
+        if client.position is not None and client.position > 1:
             script.show("Taking over was not tested, because other candidates were ahead.", driver.draw_nodes(group))
+
+
+def replace_unique_ids(prefix: str) -> str:
+    """Replace the digits of each unique ID in a znode name with random ones.
+
+    Recipes skip the candidates that are not named like their own, but recognize their own znode by its ID.
+    """
+
+    def randomize(match: re.Match[str]) -> str:
+        return re.sub(r"[^-]", lambda _: random.choice(string.digits), match[0])
+
+    return _UNIQUE_ID.sub(randomize, prefix)
+
+
+def _find_prefix(driver: LabDriver, client: TracedClient) -> str:
+    """Return the name of the client's candidate without its sequence number."""
+    candidates = (path for path in client.znodes if parent_of(path) == client.group)
+    path = next((path for path in candidates if get_sequence_number(path) is not None), "")
+    if not path:
+        raise ScenarioError(f"{_format_name(client)} is not in an election. Let it join one, and test it again.")
+    group = driver.groups().groups.get(client.group)
+    if group is not None and any(member.is_reader and member.path == path for member in group.members):
+        raise ScenarioError(f"{_format_name(client)} shares a lock. Only elections and exclusive locks can be tested.")
+    return name_prefix(path)
 
 
 def _read_client(driver: LabDriver, session: Hex) -> TracedClient:
@@ -112,11 +136,11 @@ def _require_predecessor(driver: LabDriver, client: TracedClient, path: Path) ->
         raise ScenarioError("Another candidate joined just ahead of the client during the test. Test it again.")
 
 
-async def _join(driver: LabDriver, group: Path, name: str, cleanup: AsyncExitStack) -> tuple[Path, AsyncExitStack]:
+async def _join(driver: LabDriver, prefix: Path, name: str, cleanup: AsyncExitStack) -> tuple[Path, AsyncExitStack]:
     """Add a candidate with its own session. Return its path and an exit stack that closes the session."""
     candidate_cleanup = await cleanup.enter_async_context(AsyncExitStack())
     other = await candidate_cleanup.enter_async_context(open_watcher(driver))
-    prefix = other.session.hosts.to_absolute(join(group, "c_"))
+    prefix = other.session.hosts.to_absolute(prefix)
     path, _ = await other.session.request(CreateRequest(prefix, name.encode(), OPEN_ACL, "ephemeral", sequential=True))
     return other.session.hosts.to_relative(path) or path, candidate_cleanup
 
@@ -150,29 +174,45 @@ async def _wait_for_rejoin(script: Script, expired: TracedClient, expired_at: Ms
         client = await driver.wait_until("the client is restarted", find_rejoined, RESTART_TIMEOUT_SECONDS)
         outcome = "needed a restart"
     script.session = client.session
-    client = await _wait_for_verdict(driver, client, expired_at)
-    script.show(_describe("After its session expired", client), driver.draw_nodes(client.group))
+    client = await _observe(script, "After its session expired", client, expired_at)
     script.check("After its session expired", "rejoined", outcome)
     return client
 
 
-async def _wait_for_verdict(driver: LabDriver, client: TracedClient, since: Ms) -> TracedClient:
-    """Return the client once it has a verdict newer than ``since``. On timeout, return its current state."""
+async def _observe(script: Script, situation: str, client: TracedClient, since: Ms) -> TracedClient:
+    """Wait for a verdict on what the client did after ``since``, show it, and return the client's new state.
 
-    def find_judged() -> TracedClient | None:
+    Raises:
+        ScenarioError: The client is gone, so that the remaining steps cannot be tested.
+    """
+    driver = script.driver
+
+    def has_reacted() -> bool:
         current = _read_client(driver, client.session)
-        return current if current.verdict_at >= since and current.verdict != "unknown" else None
+        is_judged = current.verdict_at >= since and current.verdict != "unknown" and not current.is_outdated
+        return current.ended or is_judged
 
-    try:
-        return await driver.wait_until("the client reacts", find_judged, REACTION_TIMEOUT_SECONDS)
-    except ScenarioError:
-        return _read_client(driver, client.session)
+    with suppress(ScenarioError):
+        await driver.wait_until("the client reacts", has_reacted, REACTION_TIMEOUT_SECONDS)
+    # A program that exits on an event may first set its watches again, or reconnect to close its session.
+    await asyncio.sleep(NOTIFICATION_WAIT_SECONDS)
+    current = _read_client(driver, client.session)
+    name = _format_name(client)
+    picture = driver.draw_nodes(client.group)
+    if current.disconnected_at is not None or current.ended or current.group != client.group:
+        outcome = "did not reconnect" if current.disconnected_at and not current.ended else "left the election"
+        script.show(f"{situation}, {name} {outcome}. The remaining steps were not tested.", picture)
+        script.check(situation, "stayed in the election", outcome)
+        raise ScenarioError(script.describe_failed_checks())
+    if current.verdict_at >= since and not current.is_outdated:
+        script.show(_describe(situation, current), picture)
+    else:
+        script.show(f"{situation}, Zooscope saw no reaction of {name} that it could judge.", picture)
+    return current
 
 
-def _has_reconnected(client: TracedClient, since: Ms) -> bool:
-    return client.disconnected_at is None and any(
-        step.operation == "connected" and step.at >= since for step in client.steps
-    )
+def _is_in_election(path: Path, group: Path) -> bool:
+    return group in (path, parent_of(path))
 
 
 def _format_watches(client: TracedClient, removed_path: Path) -> str:
@@ -180,7 +220,7 @@ def _format_watches(client: TracedClient, removed_path: Path) -> str:
 
     Even a correct client keeps that watch if the znode was deleted just before it called exists().
     """
-    paths = [path for path in client.watches if client.group in (path, parent_of(path)) and path != removed_path]
+    paths = [path for path in client.watches if _is_in_election(path, client.group) and path != removed_path]
     return " and ".join(map(name_of, paths)) or "nothing"
 
 
