@@ -116,10 +116,10 @@ def test_reloading_the_tree_invalidates_all_paths_and_groups() -> None:
 def test_lab_node_report_invalidates_the_rows_of_the_znodes_it_owns() -> None:
     cluster = SimulatedCluster(lab=True)
     cluster.put("/lab/election/c_0000000000", owner=0x77)
-    before = get_revision(cluster, "children?path=%2Felection")
+    before = get_revision(cluster, "children?path=%2Flab%2Felection")
     cluster.report("gaia", "connected", session="0x77", timeout=4000)
-    assert get_revision(cluster, "children?path=%2Felection") > before
-    assert cluster.value("children?path=%2Felection").rows["c_0000000000"].owner_name == "gaia"
+    assert get_revision(cluster, "children?path=%2Flab%2Felection") > before
+    assert cluster.value("children?path=%2Flab%2Felection").rows["c_0000000000"].owner_name == "gaia"
 
 
 def test_changes_topic_reflects_the_change_log() -> None:

@@ -377,8 +377,9 @@ class GroupHistory:
     # Terms
 
     def _is_unstable(self, group: Group | None, terms: Sequence[Leadership], now_ms: Ms) -> bool:
-        # Locks are meant to change hands, and so is the lab's election.
-        if group is None or group.kind != "election" or group.path == self._context.profile.election:
+        # Locks are meant to change hands, and so are the demo's elections.
+        profile = self._context.profile
+        if group is None or group.kind != "election" or group.path in (profile.election, profile.open_election):
             return False
         recent = [term for term in terms[1:] if term.leader and 0 <= now_ms - term.since < UNSTABLE_WINDOW_MS]
         if len(recent) < UNSTABLE_TAKEOVERS:

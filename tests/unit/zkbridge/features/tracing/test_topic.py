@@ -644,3 +644,22 @@ def test_revocation_conceals_requests_from_before_the_clock_was_set_back() -> No
     cluster.advance(10).delete("/app")
     cluster.put("/app")
     assert "secret" not in repr(cluster.value("tracing"))
+
+
+def test_first_candidate_that_waits_for_a_later_name_is_wrong(ensemble: FakeEnsemble) -> None:
+    client = Client(ensemble, prefix="p_")
+    client.join()
+    [(_, later)] = create_candidates(ensemble, 1)
+    client.list_candidates()
+    client.exists(later)
+    ensemble.wait(6)
+    client.assert_verdict("wrong", "Sorts names as text")
+
+
+def test_library_recipe_is_not_ranked_behind_other_programs(strict_ensemble: FakeEnsemble) -> None:
+    create_candidates(strict_ensemble, 1)
+    client = Client(strict_ensemble, prefix="a" * 32 + "__lock__")
+    client.join()
+    client.list_candidates()
+    strict_ensemble.wait(4)
+    assert client.traced.position == 1
