@@ -61,6 +61,8 @@ const VISIBLE_PREFIX_LENGTH = 16;
 const SUFFIX_LENGTH = 10;
 /** The last segment of a path is kept whole up to this length. */
 const MAX_LAST_SEGMENT_LENGTH = 18;
+/** The style sheet reserves 2em for the part before the tail. If that part is narrower, the tail is cut off. */
+const MIN_HEAD_LENGTH = 6;
 
 /**
  * Renders a name on one line. If space is short, it is truncated in the middle, as in "/services/bi…/lock-0000000042".
@@ -84,7 +86,7 @@ export function renderTruncatedName(
 /** Returns the index at which the tail of a name begins. The tail is what stays visible after the ellipsis. */
 function findTailStart(text: string, siblings: readonly string[]): number {
   const lastSlash = text.lastIndexOf("/");
-  const hasShortLastSegment = lastSlash > 0 && text.length - lastSlash <= MAX_LAST_SEGMENT_LENGTH;
+  const hasShortLastSegment = lastSlash >= MIN_HEAD_LENGTH && text.length - lastSlash <= MAX_LAST_SEGMENT_LENGTH;
   const defaultStart = hasShortLastSegment ? lastSlash : text.length - SUFFIX_LENGTH;
   // The index of the first word that tells the name from its siblings, or 0 if it has none.
   const distinctStart = findDistinctPart(text, siblings);

@@ -11,6 +11,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.integration.browser.accessibility import find_accessibility_violations
+from tests.integration.browser.demo import Demo
 from tests.integration.browser.page import Page
 from tests.integration.browser.player import play_to_end
 from tests.support.lesson import MISTAKES, SOLUTION, with_check
@@ -63,3 +64,14 @@ def test_client_that_fails_its_test_loses_its_tick(operator: Page) -> None:
         operator.button("Finish").click()
         expect(client).to_contain_text("Failed its test")
         expect(client).to_have_attribute("data-verdict", "wrong")
+
+
+def test_overview_offers_the_open_election_with_distinct_names(operator: Page, demo: Demo) -> None:
+    with demo.zookeeper() as first, demo.zookeeper() as second:
+        for port, client in enumerate((first, second), 8081):
+            client.create("/election/p_", f"http://localhost:{port}".encode(), ephemeral=True, sequence=True)
+        operator.open().tab.get_by_role("link", name="Your election (2)").click()
+        expect(operator.find(".node.is-leader .node-name")).to_have_text("localhost:8081")
+        expect(operator.find(".node-name .distinct-name > :last-child")).to_have_text(["8081", "8082"])
+        operator.tab.get_by_role("link", name="Lab nodes").click()
+        expect(operator.find(".kill-leader")).to_be_visible()

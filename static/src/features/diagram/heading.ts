@@ -89,7 +89,9 @@ function renderGroupSelector(view: ViewState, selectedPath: string, groups: read
   const renderOption = (group: Group): TemplateResult => {
     const { path } = group;
     // The path comes first, because the closed menu may cut off the end.
-    const label = `${truncateName(path, MAX_OPTION_PATH_LENGTH, paths)} (${formatGroupKind(group)})`;
+    const name = truncateName(path, MAX_OPTION_PATH_LENGTH, paths);
+    const kind = formatGroupKind(group);
+    const label = name.endsWith(kind) ? name : `${name} (${kind})`;
     // The browser draws the open menu, so only a native tooltip works here.
     const title = escapeInvisible(path);
     return html`<option value=${path} title=${title} .selected=${path === selectedPath}>${label}</option>`;

@@ -36,8 +36,8 @@ export class WorkloadPanel extends AppComponent {
     return html`<section class="workload" aria-labelledby="workload-title">
       <h2 id="workload-title">Master-worker workload</h2>
       <p class="workload-description">
-        The leader acts as the master: it moves tasks from /lab/tasks to its workers under /lab/assign. Results appear under
-        /lab/status. Each move is one transaction, so every task gets exactly one result, even when nodes fail.
+        The leader acts as the master: it moves tasks from /lab/tasks to its workers under /lab/assign. Results appear
+        under /lab/status. Each move is one transaction, so every task gets exactly one result, even when nodes fail.
       </p>
       ${canRun ? html`<zs-workload-form .workload=${workload}></zs-workload-form>` : nothing}
       ${workload ? renderWorkloadProgress(view, workload) : nothing}

@@ -50,7 +50,8 @@ export class SummaryPanel extends AppComponent {
   private renderElectionLink(): unknown {
     const { diagram, groups } = this.view;
     const link = (group: string, label: string) => renderLink(this, { group }, label, "text-link summary-election");
-    if (diagram?.group === OPEN_ELECTION) return diagram.default_group !== OPEN_ELECTION ? link("", "Lab nodes") : nothing;
+    if (diagram?.group === OPEN_ELECTION)
+      return diagram.default_group !== OPEN_ELECTION ? link("", "Lab nodes") : nothing;
     const count = groups?.groups[OPEN_ELECTION]?.members.length;
     return count === undefined ? nothing : link(OPEN_ELECTION, count ? `Your election (${count})` : "Your election");
   }

@@ -94,7 +94,7 @@ function renderGroupMenuLabels(paths: string[]): string[] {
 
 it("starts each label with the path, followed by the kind of group", () => {
   expect(renderGroupMenuLabels(["/election", "/election_herd", "/election-ann"])).toEqual([
-    "/election (election)",
+    "/election",
     "/election_herd (election)",
     "/election-ann (election)",
   ]);
