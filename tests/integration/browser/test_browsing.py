@@ -279,17 +279,17 @@ def test_node_actions_are_reachable_by_keyboard(operator: Page) -> None:
 def test_tree_supports_keyboard_navigation(operator: Page) -> None:
     operator.open()
     tree = operator.tab.get_by_role("tree")
-    expect(operator.row("/lab/election")).to_be_visible()
+    expect(operator.row("/lab")).to_be_visible()
     tree.focus()
     operator.tab.keyboard.press("Home")
-    operator.tab.keyboard.type("elec")
+    operator.tab.keyboard.type("lab")
     operator.tab.keyboard.press("Enter")
-    expect(operator.find(".inspector .znode-name")).to_contain_text("/lab/election")
+    expect(operator.find(".inspector .znode-name")).to_contain_text("/lab")
     operator.tab.keyboard.press("ArrowRight")
     expect(tree).to_have_attribute("aria-activedescendant", re.compile("tree-line"))
     operator.tab.keyboard.press("ArrowLeft")
     operator.tab.keyboard.press("ArrowLeft")
-    expect(operator.row("/lab/election")).to_have_attribute("aria-expanded", "false")
+    expect(operator.row("/lab")).to_have_attribute("aria-expanded", "false")
     assert operator.find(".connection").get_attribute("data-state") == "live", (
         "type-ahead must not trigger a global shortcut"
     )

@@ -123,7 +123,7 @@ def test_watches_are_fetched_only_on_request(operator: Page, demo: Demo) -> None
         return False
 
     page.wait_until("the watch chain is listed", shows_watch_chain)
-    page.tab.goto(page.base_url + f"/znodes?znode=%2Felection%2F{candidates[0]}")
+    page.tab.goto(page.base_url + f"/znodes?znode=%2Flab%2Felection%2F{candidates[0]}")
     page.find("#znode-tab-stat").click()
     page.button("List watchers").click()
     expect(page.find(".watcher-list")).to_contain_text(re.compile("|".join(NODE_NAMES)))

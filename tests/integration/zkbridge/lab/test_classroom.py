@@ -5,7 +5,6 @@ The starter code must connect, the solutions must pass, and Zooscope must report
 
 from __future__ import annotations
 
-import os
 import re
 import shutil
 import subprocess
@@ -65,11 +64,10 @@ def start(proxy: TracingApi, tmp_path: Path) -> Iterator[Start]:
         else:
             file = directory / "leader.py"
             command = [sys.executable]
+            # Unbuffered, print() writes each argument separately, so that the lines of two programs could mix.
+            program = f"import sys; sys.stdout.reconfigure(line_buffering=True, write_through=False)\n{program}"
         file.write_text(program)
-        environment = os.environ | {"PYTHONUNBUFFERED": "1"}
-        process = subprocess.Popen(
-            [*command, str(file), proxy.address, path, "ann"], stdout=output, text=True, env=environment
-        )
+        process = subprocess.Popen([*command, str(file), proxy.address, path, "ann"], stdout=output, text=True)
         started.append(process)
         return process
 
