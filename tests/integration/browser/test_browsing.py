@@ -287,8 +287,8 @@ def test_tree_supports_keyboard_navigation(operator: Page) -> None:
     expect(operator.find(".inspector .znode-name")).to_contain_text("/lab")
     operator.tab.keyboard.press("ArrowRight")
     expect(tree).to_have_attribute("aria-activedescendant", re.compile("tree-line"))
-    operator.tab.keyboard.press("ArrowLeft")
-    operator.tab.keyboard.press("ArrowLeft")
+    for _ in range(3):  # Collapse the first child, go to its parent, and collapse that.
+        operator.tab.keyboard.press("ArrowLeft")
     expect(operator.row("/lab")).to_have_attribute("aria-expanded", "false")
     assert operator.find(".connection").get_attribute("data-state") == "live", (
         "type-ahead must not trigger a global shortcut"

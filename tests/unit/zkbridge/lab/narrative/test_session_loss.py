@@ -99,7 +99,7 @@ def test_failover_is_measured_for_each_kind_of_fault(
 
 def test_registry_diagram_omits_election_watches() -> None:
     cluster = partition_leader_until_expiry()
-    diagram = cluster.value("diagram?group=%2Fservice_registry")
+    diagram = cluster.value("diagram?group=%2Flab%2Fservice_registry")
     assert all(node.lab.fired_watch is None for node in diagram.nodes.values())
     assert diagram.default_group == "/lab/election"
     assert cluster.diagram.nodes["boreas"].lab.fired_watch is not None
