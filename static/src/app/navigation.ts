@@ -30,7 +30,7 @@ type GroupTopic = "diagram" | "timeline";
 export class GroupSubscription {
   /** The group's path, or "" for the group that the backend shows by default. */
   path = "";
-  private isTimelineVisible = false;
+  private page: PageName | null = null;
   private readonly unsubscribers = new Map<GroupTopic, () => void>();
 
   constructor(
@@ -58,23 +58,25 @@ export class GroupSubscription {
   }
 
   /**
-   * Starts or ends the timeline subscription. The timeline lists every write, which is expensive on a busy cluster, so
-   * it is loaded only while it is visible.
+   * Subscribes to what a page needs. The timeline lists every write, which is expensive on a busy cluster, so only the
+   * overview loads it. The Lab page controls the lab's nodes, whichever group the user has chosen.
    */
-  setTimelineVisible(isVisible: boolean): void {
-    if (isVisible === this.isTimelineVisible) return;
-    this.isTimelineVisible = isVisible;
-    this.resubscribe("timeline");
+  setPage(page: PageName): void {
+    const changes = (name: PageName): boolean => (page === name) !== (this.page === name);
+    const [changesTimeline, changesDiagram] = [changes("overview"), changes("lab") && this.path !== DEFAULT_GROUP];
+    this.page = page;
+    if (changesTimeline) this.resubscribe("timeline");
+    if (changesDiagram) this.resubscribe("diagram");
   }
 
   private resubscribe(name: GroupTopic): void {
     this.unsubscribers.get(name)?.();
-    if (name === "timeline" && !this.isTimelineVisible) this.unsubscribers.delete(name);
+    if (name === "timeline" && this.page !== "overview") this.unsubscribers.delete(name);
     else this.unsubscribers.set(name, this.store.subscribe(this.topicKey(name), this.onChange));
   }
 
   private topicKey<Name extends GroupTopic>(name: Name): TopicKey<Name> {
-    return this.path ? `${name}?group=${encodeURIComponent(this.path)}` : name;
+    return this.path && this.page !== "lab" ? `${name}?group=${encodeURIComponent(this.path)}` : name;
   }
 }
 
@@ -200,14 +202,15 @@ export class Navigation {
 
   private setPage(page: PageName): void {
     this.page = page;
-    // The group's timeline is loaded only while it is visible.
-    this.group.setTimelineVisible(page === "overview");
+    this.group.setPage(page);
   }
 
   private getSelectionForPage(page: PageName): Selection {
     if (page === "znodes") return this.tabs.znode;
     // These pages need the inspector's space for their second column.
     if (page === "health" || page === "activity") return null;
+    // The Lab page does not load the nodes of another group.
+    if (page === "lab" && this.group.path !== DEFAULT_GROUP) return null;
     // On a phone, the inspector is a sheet that would cover the new page.
     if (matchMedia(BREAKPOINTS["up-to-phone"]).matches) return null;
     // Other pages prefer the last node or server to a selected znode.

@@ -73,5 +73,11 @@ def test_overview_offers_the_open_election_with_distinct_names(operator: Page, d
         operator.open().tab.get_by_role("link", name="Your election (2)").click()
         expect(operator.find(".node.is-leader .node-name")).to_have_text("localhost:8081")
         expect(operator.find(".node-name .distinct-name > :last-child")).to_have_text(["8081", "8082"])
+        # The Lab page still controls the lab's nodes, and the choice outlasts the visit.
+        operator.tab.get_by_role("link", name="Lab", exact=True).click()
+        operator.button("Faults", exact=True).click()
+        expect(operator.find(".node-links")).to_be_visible()
+        operator.tab.get_by_role("link", name="Overview", exact=True).click()
+        expect(operator.find(".node.is-leader .node-name")).to_have_text("localhost:8081")
         operator.tab.get_by_role("link", name="Lab nodes").click()
         expect(operator.find(".kill-leader")).to_be_visible()
