@@ -102,7 +102,8 @@ export function renderDistinctName(name: string, siblings: readonly string[]): T
   const shorten = (text: string): string => escapeInvisible(text).replace(/^https?:\/\/(?=.)/, "");
   const text = shorten(name);
   const start = alignToCodePoint(text, findDistinctPart(text, siblings.map(shorten)));
-  if (!start) return html`${text}`;
+  // A shorter first part would be no wider than its ellipsis.
+  if (start < 4) return html`${text}`;
   return html`<span class="distinct-name"><span>${text.slice(0, start)}</span><span>${text.slice(start)}</span></span>`;
 }
 
