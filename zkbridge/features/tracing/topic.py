@@ -6,6 +6,7 @@ takes part in an election or a lock.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterable, Sequence
 from functools import partial
 
@@ -43,6 +44,9 @@ _MAYBE_HERD = Assessment(
 _ON_DEMAND = Assessment("unknown", explain_needs_mirror("Checking a client").message)
 _JUST_CONNECTED = Assessment("unknown", "Has just connected.")
 _JUST_JOINED = Assessment("unknown", "Has just joined.")
+
+# Curator sorts all children by the text after these. kazoo does with ``extra_lock_patterns``.
+_RECIPE_MARKER = re.compile("lock-|latch-")
 
 # The key holds the arguments of `TracingTopic._build_ranking`.
 _Rankings = dict[tuple[Path, bool], verdict.Ranking | None]
@@ -280,13 +284,14 @@ class TracingTopic:
     def _build_ranking(self, parent: Path, is_for_library: bool) -> verdict.Ranking | None:
         """Return the candidates under ``parent``, or None if ``parent`` is not a known election or lock.
 
-        The recipes of Curator and kazoo do not wait for the candidates of other programs.
+        The recipes of Curator and kazoo wait for another program's candidate only if it is named like theirs.
         """
         names: Collection[str] = self._tree.names(parent)
         if len(names) > MAX_CANDIDATES:
             return None
         if is_for_library:
-            names = [name for name in names if verdict.LIBRARY_ZNODE_NAME.match(name)]
+            names = [name for name in names if verdict.LIBRARY_ZNODE_NAME.match(name) or _RECIPE_MARKER.search(name)]
+        omits_others = len(names) < self._tree.count_children(parent)
         group = self._detector.get(parent)
         reader_paths = (
             {member.path for member in group.members if member.is_reader} if group is not None else set[Path]()
@@ -300,7 +305,8 @@ class TracingTopic:
         ):
             self._elections.add(parent)
         if group is not None and group.is_queue:
-            return verdict.Ranking(candidates, group.first_by_name) if group.kind in ("election", "lock") else None
+            ranking = verdict.Ranking(candidates, group.first_by_name, omits_others=omits_others)
+            return ranking if group.kind in ("election", "lock") else None
         is_election = None
         if group is None or not group.kind:
             is_election = verdict.is_election_by_name(parent, [name_of(path) for path in paths])

@@ -64,9 +64,15 @@ class Candidate(NamedTuple):
 
 
 class Ranking:
-    """The candidates of an election or lock, ordered by sequence number. See `Group.first_by_name`."""
+    """The candidates of an election or lock, ordered by sequence number. See `Group.first_by_name`.
 
-    def __init__(self, candidates: Sequence[Candidate], first_by_name: Path = "") -> None:
+    ``omits_others`` says that candidates of other programs exist, for which a library's recipe does not wait.
+    """
+
+    def __init__(
+        self, candidates: Sequence[Candidate], first_by_name: Path = "", *, omits_others: bool = False
+    ) -> None:
+        self.omits_others = omits_others
         self.candidates = candidates
         self.first_by_name = first_by_name
         self.positions = {candidate.path: position for position, candidate in enumerate(candidates)}
@@ -260,10 +266,11 @@ def _assess(
         if ranking.positions[path]:
             return Assessment("right", "Shares the lock with its predecessors.")
         if len(watched) == 1 and watched[0] == _predecessors_by_text(path, ranking)[0]:
+            # A correct leader may watch its peers, so this proves no mistake.
             message = (
-                f"Sorts names as text, not by sequence number: waits for {name_of(watched[0])}, which is behind it."
+                f"Has the lowest number, but watches {name_of(watched[0])}. If it sorts by name, it does not lead."
             )
-            return None if _is_busy(client, activity) else _sticky_mistake(message, _SORT_NUMERICALLY)
+            return None if _is_busy(client, activity) else Assessment("unknown", message)
         return _assess_first(client, activity, _describe_first(ranking) + herd_note, has_helper(path))
     if watched_predecessor is not None:
         message = f"Watches its predecessor, {name_of(watched_predecessor.path)}."
@@ -284,6 +291,8 @@ def _assess(
 
 
 def _describe_first(ranking: Ranking) -> str:
+    if ranking.omits_others:
+        return "Is first among its recipe's candidates, so it leads. The recipe does not wait for the others."
     if ranking.first_by_name:
         return (
             f"Has the lowest sequence number, but programs that sort by name choose {name_of(ranking.first_by_name)}."

@@ -646,20 +646,23 @@ def test_revocation_conceals_requests_from_before_the_clock_was_set_back() -> No
     assert "secret" not in repr(cluster.value("tracing"))
 
 
-def test_first_candidate_that_waits_for_a_later_name_is_wrong(ensemble: FakeEnsemble) -> None:
+def test_first_candidate_that_watches_a_later_name_is_not_called_the_leader(ensemble: FakeEnsemble) -> None:
     client = Client(ensemble, prefix="p_")
     client.join()
     [(_, later)] = create_candidates(ensemble, 1)
     client.list_candidates()
     client.exists(later)
     ensemble.wait(6)
-    client.assert_verdict("wrong", "Sorts names as text")
+    client.assert_verdict("unknown", "If it sorts by name")
 
 
-def test_library_recipe_is_not_ranked_behind_other_programs(strict_ensemble: FakeEnsemble) -> None:
-    create_candidates(strict_ensemble, 1)
-    client = Client(strict_ensemble, prefix="a" * 32 + "__lock__")
+@pytest.mark.parametrize(("other_prefix", "position"), [("c_", 1), ("lock-", 2)])
+def test_library_recipe_is_ranked_only_behind_similar_names(
+    strict_ensemble: FakeEnsemble, other_prefix: str, position: int
+) -> None:
+    Client(strict_ensemble, prefix=other_prefix).join()
+    client = Client(strict_ensemble, prefix=f"_c_{'a' * 32}-lock-")
     client.join()
     client.list_candidates()
     strict_ensemble.wait(4)
-    assert client.traced.position == 1
+    assert client.traced.position == position
