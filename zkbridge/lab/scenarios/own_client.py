@@ -38,8 +38,8 @@ RESTART_TIMEOUT_SECONDS = 60.0
 # How long to wait before concluding that the client was not notified. A notification normally takes milliseconds.
 NOTIFICATION_WAIT_SECONDS = 1.0
 
-# A UUID, with or without hyphens, or a session ID in decimal or hexadecimal.
-_UNIQUE_ID = re.compile(rf"{UUID}|[0-9a-fA-F]{{12,}}")
+# A UUID or a part of one, a session ID, a process ID or a port.
+_UNIQUE_ID = re.compile(rf"{UUID}|[0-9a-fA-F]{{8,}}|\d{{4,}}")
 
 
 async def play(script: Script) -> None:
@@ -91,7 +91,9 @@ async def play(script: Script) -> None:
         # Its predecessor leaves last, so that the client has to react only once.
         while others:
             changed_at = await _leave(driver, others, index=0)
-        client = await _observe(script, "After the added candidates left", client, changed_at)
+        client = await _observe(script, "After the added candidates left", client, changed_at, is_last_step=True)
+        if _has_left(client, group):
+            return
         script.check("Final verdict", "right", client.verdict if client.verdict_at >= changed_at else "no reaction")
         if client.position is not None and client.position > 1:
             script.show("Taking over was not tested, because other candidates were ahead.", driver.draw_nodes(group))
@@ -179,7 +181,13 @@ async def _wait_for_rejoin(script: Script, expired: TracedClient, expired_at: Ms
     return client
 
 
-async def _observe(script: Script, situation: str, client: TracedClient, since: Ms) -> TracedClient:
+def _has_left(client: TracedClient, group: Path) -> bool:
+    return client.disconnected_at is not None or bool(client.ended) or client.group != group
+
+
+async def _observe(
+    script: Script, situation: str, client: TracedClient, since: Ms, *, is_last_step: bool = False
+) -> TracedClient:
     """Wait for a verdict on what the client did after ``since``, show it, and return the client's new state.
 
     Raises:
@@ -190,7 +198,7 @@ async def _observe(script: Script, situation: str, client: TracedClient, since: 
     def has_reacted() -> bool:
         current = _read_client(driver, client.session)
         is_judged = current.verdict_at >= since and current.verdict != "unknown" and not current.is_outdated
-        return current.ended or is_judged
+        return current.ended or is_judged or (is_last_step and current.group != client.group)
 
     with suppress(ScenarioError):
         await driver.wait_until("the client reacts", has_reacted, REACTION_TIMEOUT_SECONDS)
@@ -199,7 +207,11 @@ async def _observe(script: Script, situation: str, client: TracedClient, since: 
     current = _read_client(driver, client.session)
     name = _format_name(client)
     picture = driver.draw_nodes(client.group)
-    if current.disconnected_at is not None or current.ended or current.group != client.group:
+    if _has_left(current, client.group):
+        listings = (step for step in current.steps if (step.operation, step.path) == ("getChildren", client.group))
+        if is_last_step and any(step.at >= since for step in listings):  # As a lock's holder does after its work.
+            script.show(f"{situation}, {name} checked whether it was first, and then left the election.", picture)
+            return current
         outcome = "did not reconnect" if current.disconnected_at and not current.ended else "left the election"
         script.show(f"{situation}, {name} {outcome}. The remaining steps were not tested.", picture)
         script.check(situation, "stayed in the election", outcome)

@@ -72,3 +72,34 @@ async def test_client_with_herd_effect_fails(demo: Command, operator: SignedInUs
     actual_values = {check.description: check.actual for step in steps for check in step.checks}
     assert run.state == "failed"
     assert actual_values["When an unrelated candidate left"] == "was notified", actual_values
+
+
+# It holds the lock until its first session expires. It then waits again, and exits as soon as it has had its turn.
+ONE_TIME_LOCK = """
+import os, sys, threading
+from kazoo.client import KazooClient
+address, path, name = sys.argv[1:]
+while True:
+    client, lost = KazooClient(address), threading.Event()
+    client.start()
+    lock = client.Lock(path, f"{name}-{os.getpid()}")
+    client.add_listener(lambda state, lost=lost, lock=lock: state == "LOST" and (lost.set(), lock.cancel()) and None)
+    try:
+        lock.acquire()
+    except Exception:
+        client.stop()
+        continue
+    if lock.node.endswith("0000000000"):
+        lost.wait()
+        client.stop()
+        continue
+    lock.release()
+    client.stop()
+    break
+"""
+
+
+async def test_client_may_release_the_lock_when_its_turn_comes(demo: Command, operator: SignedInUser) -> None:
+    with run_program(operator, ONE_TIME_LOCK, "/one-time-lock") as session:
+        run, _ = await run_scenario(demo, session)
+    assert run.state == "passed", run.message
