@@ -123,7 +123,9 @@ class GroupReader:
         candidates = sorted(matched, key=rank)
         if (pinned := self._pinned.get(path)) is not None:
             # The course's pattern would omit the candidates that have another prefix.
-            return [*(candidate for candidate in candidates if candidate is not course.ELECTION), pinned]
+            others = [candidate for candidate in candidates if candidate is not course.ELECTION]
+            # A membership's pattern, such as that of kazoo's ShallowParty, also matches candidates with a unique ID.
+            return sorted([pinned, *others], key=lambda item: 1 if item is pinned else 2 * (item.kind == "membership"))
         current = self._declarations.get(path)
         default = self._index.find_by_default_root(path)
         if current is default and not self._known.had_members(path):

@@ -25,7 +25,17 @@ def get_group(cluster: SimulatedCluster, path: str = "/election") -> Group:
     return group
 
 
-@pytest.mark.parametrize("prefixes", [("p_", "p_"), ("", ""), ("n_", "n_"), ("node1", "node2"), ("c_", "p_", "c_")])
+@pytest.mark.parametrize(
+    "prefixes",
+    [
+        ("a" * 32 + "-n_", "b" * 32 + "-n_"),
+        ("p_", "p_"),
+        ("", ""),
+        ("n_", "n_"),
+        ("node1", "node2"),
+        ("c_", "p_", "c_"),
+    ],
+)
 def test_any_sequential_child_is_a_candidate(prefixes: tuple[str, ...]) -> None:
     cluster = start()
     paths = join(cluster, *prefixes)
