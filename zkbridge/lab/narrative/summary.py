@@ -793,7 +793,9 @@ class SummaryBuilder:
             self._write_group(sentence, group, chain.latest_at)
         if not groups:
             znodes = format_count(initial.znode_count, "znode")
-            sentence.separate().text(f"The tree has {znodes}; no client is in an election, lock or other group.")
+            sentence.separate().text(
+                f"The tree has {znodes}; no election, lock or other group with members was detected."
+            )
         elif omitted_count := sum(bool(group.kind) for group in groups[_MAX_DESCRIBED_GROUPS:]):
             sentence.text(
                 f" There {'is' if omitted_count == 1 else 'are'} {format_count(omitted_count, 'more group')}."

@@ -154,7 +154,7 @@ function renderStage(view: ViewState, widthPx: number, picture: Picture | undefi
 
 function getEmptyMessage({ diagram, status }: ViewState): string {
   if (!diagram) return "The nodes have not been loaded yet.";
-  if (status?.lab && diagram.group === OPEN_ELECTION) return "Programs that join /election appear here.";
+  if (status?.lab && diagram.group === OPEN_ELECTION) return "Sequential znodes in /election appear here.";
   if (status?.lab) return "No nodes. Add one.";
   return diagram.group ? "This group has no members now." : "No election or membership found yet.";
 }

@@ -87,7 +87,7 @@ def test_summary_reports_how_the_bridge_exited(exit_fields: dict[str, int], phra
 def test_summary_reports_an_election_without_members() -> None:
     cluster = restart_bridge()
     cluster.put("/lab/election", notify=False)
-    assert "no client is in an election" in go_live(cluster).headline
+    assert "no election, lock or other group with members was detected" in go_live(cluster).headline
 
 
 def test_first_start_is_not_reported_as_a_restart() -> None:
