@@ -185,10 +185,13 @@ function describeDeparture(diagram: Diagram, group: Group, now: number): string 
     .toSorted((a, b) => b.since - a.since);
   if (!member?.znode) return "";
   // The time from the member's exit until ZooKeeper deleted its znode.
-  const detectionMs = member.lab?.detection_ms ?? 0;
-  const timing = detectionMs > MIN_REPORTED_DETECTION_MS ? `${formatDuration(detectionMs)} later` : "with its session";
+  const detectionMs = member.lab?.detection_ms;
   const noun = group.kind === "registry" ? "address" : "znode";
-  return `${escapeInvisible(member.name)} left: its ${noun} ${abbreviateZnode(member.znode)} was deleted ${timing}.`;
+  const departure = `${escapeInvisible(member.name)} left: its ${noun} ${abbreviateZnode(member.znode)} was deleted`;
+  // Without an exit, the member may have deleted the znode itself, as a new leader does in a registry of workers.
+  if (detectionMs === undefined) return `${departure}.`;
+  const timing = detectionMs > MIN_REPORTED_DETECTION_MS ? `${formatDuration(detectionMs)} later` : "with its session";
+  return `${departure} ${timing}.`;
 }
 
 /** Names the leader in the application's own terms, such as "Kafka: atlas is the controller." */
