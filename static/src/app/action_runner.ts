@@ -67,6 +67,9 @@ export class ActionRunner {
     const { toasts } = this.services;
     if (method === ADD_SERVER.method)
       toasts.add("done", `Server ${String(result["id"])} joined.`, `${String(result["message"] ?? "")}.`);
+    // A new node joins the lab's own groups, so it would be invisible in the diagram of another program.
+    const { group, dispatch } = this.getView();
+    if (method === ADD_NODE.method && group && !group.startsWith("/lab/")) dispatch({ type: "open-group", path: "" });
     // Only "Add node" returns a warning. It does so if it could not start all of the requested nodes.
     if (typeof result["warning"] === "string") toasts.add("problem", "Fewer nodes were started", result["warning"]);
     if (method === HEAL_ALL.method && lab) toasts.add("done", ...lab.describeHealResult(result, this.getView().lab));
