@@ -172,7 +172,7 @@ async def _wait_for_rejoin(script: Script, expired: TracedClient, expired_at: Ms
         client = await driver.wait_until("the client rejoins", find_rejoined, REACTION_TIMEOUT_SECONDS)
         outcome = "rejoined"
     except ScenarioError:
-        script.report("The client did not rejoin. Restart it now")
+        script.report("The client did not rejoin after its session expired. Restart it now")
         client = await driver.wait_until("the client is restarted", find_rejoined, RESTART_TIMEOUT_SECONDS)
         outcome = "needed a restart"
     script.session = client.session

@@ -145,13 +145,12 @@ class Script:
         self.steps[-1] = step
 
     def describe_failed_checks(self) -> str:
-        """Name the first check that failed, or return ''."""
-        failed = [check for check in self.checks if not check.passed]
-        if not failed:
-            return ""
-        first = failed[0]
-        suffix = f" ({len(failed) - 1} more failed)" if len(failed) > 1 else ""
-        return f"Check failed: {first.description}: expected {first.expected}, got {first.actual or 'none'}{suffix}."
+        """Name the checks that failed, or return ''."""
+        return " ".join(
+            f"Check failed: {check.description}: expected {check.expected}, got {check.actual or 'none'}."
+            for check in self.checks
+            if not check.passed
+        )
 
     def conclude(self, text: str, *, has_passed: bool) -> None:
         """Record the last step."""
