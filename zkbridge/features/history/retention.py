@@ -99,7 +99,9 @@ DELETE FROM sorted WHERE zxid <= $zxid AND kind <> 'gap' AND rowid NOT IN (
 # An eviction also keeps the change that replaced a first ACL with a digest, which says when to clear that ACL.
 _FIRST_REPLACEMENTS = f"""UNION ALL
     SELECT rowid FROM sorted WHERE zxid <= $zxid AND kind IN ('created', 'acl', 'deleted') AND path_hash IN (
-        SELECT path_hash FROM sorted WHERE kind = 'acl' AND zxid <= $zxid GROUP BY path_hash HAVING count(*) > 1
+        SELECT path_hash FROM sorted WHERE kind = 'acl' AND zxid <= $zxid
+            AND path_hash IN (SELECT path_hash FROM sorted WHERE kind = 'created' AND {_HAS_DIGEST_ENTRY})
+        GROUP BY path_hash HAVING count(*) > 1
     ) QUALIFY lag(if(kind = 'created' AND {_HAS_DIGEST_ENTRY}, sort_key(zxid, number), NULL))
             OVER (PARTITION BY parent, name ORDER BY zxid, number)
         = max(if(kind = 'acl', -1, sort_key(zxid, number))) OVER (PARTITION BY parent, name)
