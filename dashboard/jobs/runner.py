@@ -6,9 +6,8 @@ import asyncio
 import logging
 import re
 from collections.abc import Callable
-from functools import partial
 from itertools import islice
-from typing import Protocol
+from typing import NamedTuple, Protocol
 from uuid import uuid4
 
 from msgspec.structs import replace
@@ -54,8 +53,14 @@ _NOTHING_WAS_DONE = re.compile(r"(?:, so|:) nothing was (?:done|changed)| ?Nothi
 
 logger = logging.getLogger(__name__)
 
-# The task of each job in this process, with the function that cancels the job.
-_job_tasks: dict[asyncio.Task[None], Callable[[], None]] = {}
+
+class _RunningJob(NamedTuple):
+    job: Job
+    context: JobContext
+    slot: Ticket
+
+
+_job_tasks: dict[asyncio.Task[None], _RunningJob] = {}
 _stopping = asyncio.Event()
 
 
@@ -84,7 +89,7 @@ def start(job: Job, client: BridgeClient, create_work: Callable[[JobContext], Jo
     """Run a saved job in the background once it gets a slot. The job continues if the client disconnects."""
     context = JobContext(client, PlanPages(job.pk))
     task = asyncio.create_task(_run_job(job, context, create_work, slot))
-    _job_tasks[task] = partial(_cancel, context, slot)
+    _job_tasks[task] = _RunningJob(job, context, slot)
     task.add_done_callback(_job_tasks.pop)
     if _stopping.is_set():
         _cancel(context, slot)
@@ -93,7 +98,7 @@ def start(job: Job, client: BridgeClient, create_work: Callable[[JobContext], Jo
 async def stop(timeout_seconds: float) -> bool:
     """Cancel the jobs of this process, also any later ones, and wait until they have cleaned up and saved a result.
 
-    A job that takes longer is later marked as abandoned.
+    A job that takes longer is logged with its temporary ACL entries, and later marked as abandoned.
 
     Returns:
         Whether there were any.
@@ -101,11 +106,13 @@ async def stop(timeout_seconds: float) -> bool:
     _stopping.set()
     if not _job_tasks:
         return False
-    for cancel in _job_tasks.values():
-        cancel()
+    for _, context, slot in _job_tasks.values():
+        _cancel(context, slot)
     _, unfinished = await asyncio.wait(_job_tasks, timeout=timeout_seconds)
-    if unfinished:
-        logger.warning("Jobs that did not stop in time: %d. Check them with 'zooscope jobs list'.", len(unfinished))
+    for task in unfinished:
+        job, context, _ = _job_tasks[task]
+        advice = _describe_temporary_acls(context) or "Check it with 'zooscope jobs list'."
+        logger.warning("Job %s (%s) did not stop in time. %s", job.pk, job.kind, shorten(advice))
     return True
 
 
@@ -169,12 +176,17 @@ def _account_for_writes(outcome: Outcome, context: JobContext) -> Outcome:
     if (error := outcome.error) and context.client.has_written:
         message, hint = (_NOTHING_WAS_DONE.sub("", text).strip() for text in (error.message, error.hint))
         outcome = replace(outcome, error=replace(error, message=message, hint=hint))
-    if count := len(context.temporary_acl_paths):
-        paths = ", ".join(islice(context.temporary_acl_paths, MAX_NAMED_TEMPORARY_ACLS))
-        others = f" and {count - MAX_NAMED_TEMPORARY_ACLS:,} more" if count > MAX_NAMED_TEMPORARY_ACLS else ""
-        note = f"{format_znodes(count)} may still have {TEMPORARY_ACL_ENTRY}: {paths}{others}."
+    if note := _describe_temporary_acls(context):
         outcome = replace(outcome, message=f"{outcome.message} {note}")
     return outcome
+
+
+def _describe_temporary_acls(context: JobContext) -> str:
+    if not (count := len(context.temporary_acl_paths)):
+        return ""
+    paths = ", ".join(islice(context.temporary_acl_paths, MAX_NAMED_TEMPORARY_ACLS))
+    others = f" and {count - MAX_NAMED_TEMPORARY_ACLS:,} more" if count > MAX_NAMED_TEMPORARY_ACLS else ""
+    return f"{format_znodes(count)} may still have {TEMPORARY_ACL_ENTRY}: {paths}{others}."
 
 
 def _shorten_texts(outcome: Outcome) -> Outcome:

@@ -243,6 +243,31 @@ async def test_interrupted_job_reports_its_writes_and_temporary_acl_entries(
     assert job["message"].count("/copy") == 2
 
 
+async def test_job_that_outlasts_a_stop_is_logged_with_its_temporary_acl_entries(
+    operator: SignedInUser, hub: FakeTree, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    is_held, is_released = asyncio.Event(), asyncio.Event()
+    write = applier.Applier.write
+
+    async def write_and_hold(self: applier.Applier, writes: Any) -> None:
+        await write(self, writes)
+        if self.temporary_acls:
+            is_held.set()
+            await is_released.wait()
+
+    monkeypatch.setattr(applier.Applier, "write", write_and_hold)
+    monkeypatch.setattr(runner, "_stopping", asyncio.Event())
+    hub.nodes["/a"].acl = [AclEntry("world", "anyone", "r")]
+    job_id = (await start_approved(operator, "/api/jobs/copy", COPY)).json()["job"]["id"]
+    await asyncio.wait_for(is_held.wait(), TIMEOUT_SECONDS)
+    await runner.stop(0)
+    is_released.set()
+    await wait_for_job(operator, job_id)
+    (message,) = (message for message in caplog.messages if job_id in message)
+    assert "1 znode " in message
+    assert message.endswith(": /copy.")
+
+
 async def test_running_job_is_not_abandoned_when_the_clock_is_set_forward(
     operator: SignedInUser, hub: FakeTree, monkeypatch: pytest.MonkeyPatch
 ) -> None:
