@@ -72,7 +72,7 @@ WEBSOCKET_HANDSHAKE_TIMEOUT_SECONDS = 5
 CLOSE_SERVICE_RESTART = 1012
 # A stopping process takes these steps in turn. The launcher kills it after 8 s, and zooscope-web@.service after 10 s.
 JOB_STOP_TIMEOUT_SECONDS = 5.0
-# Long enough for the clients that poll a canceled job to read its result.
+# A client that polls a canceled job usually reads its result in this time. If not, it says that the job may still run.
 JOB_RESULT_DELAY_SECONDS = 0.7
 WEBSOCKET_CLOSE_TIMEOUT_SECONDS = 1.0
 
