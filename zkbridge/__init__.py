@@ -2,5 +2,5 @@
 
 `bridge` assembles the `features` on top of `runtime`, `mirror` and `zookeeper`. The packages above it are the other
 programs that need no Django: `launcher`, `lab`, `datadir` and `doctor`. The web process imports only `protocol`,
-`common`, `ipc`, `files` and `trust`. See docs/development/architecture.md.
+`common`, `ipc`, `files`, `trust` and `trust_adapter`. See docs/development/architecture.md.
 """

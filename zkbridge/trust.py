@@ -1,4 +1,4 @@
-"""The certificate authorities that Zooscope trusts for receivers and single sign-on.
+"""The certificate authorities that Zooscope trusts for receivers, single sign-on and the demo's download.
 
 A company's proxy signs with a private CA, which is in the system's store or in ``SSL_CERT_FILE``. requests trusts
 neither, and OpenSSL lets the variable replace the system's file. ZooKeeper's and the bridges' TLS do not use this.

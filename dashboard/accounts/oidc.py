@@ -29,8 +29,6 @@ from django.utils import timezone
 from django.views.decorators.http import require_GET
 from jwt import InvalidIssuerError
 from requests import RequestException, Session
-from requests.adapters import HTTPAdapter
-from urllib3.util import create_urllib3_context
 
 from dashboard.accounts import login, open_sockets, sso
 from dashboard.accounts.models import SsoAccount
@@ -39,6 +37,7 @@ from dashboard.core.addresses import get_client_network
 from dashboard.core.errors import RequestError, make_error
 from dashboard.core.limits import CapacityError, WorkQueue
 from zkbridge import trust
+from zkbridge.trust_adapter import TrustingAdapter
 
 # Limits on requests to the provider. They are high because a whole organization can share one IP address.
 MAX_RUNNING_REQUESTS = 16
@@ -47,14 +46,6 @@ MAX_QUEUED_REQUESTS = 400
 provider_request_slots = WorkQueue(MAX_RUNNING_REQUESTS, MAX_QUEUED_REQUESTS)
 
 logger = logging.getLogger(__name__)
-
-
-class TrustingAdapter(HTTPAdapter):
-    """Trust the authorities of `zkbridge.trust`. requests adds its own bundle to the same context."""
-
-    def build_connection_pool_key_attributes(self, *args: Any, **kwargs: Any) -> Any:
-        host, pool = super().build_connection_pool_key_attributes(*args, **kwargs)
-        return host, {**pool, "ssl_context": trust.add_authorities(create_urllib3_context())}
 
 
 class Adapter(DefaultSocialAccountAdapter):

@@ -41,6 +41,7 @@ BRIDGE_LAYERS = (
     "zkbridge.protocol",
     "zkbridge.ipc",
     "zkbridge.files",
+    "zkbridge.trust_adapter",
     "zkbridge.trust",
 )
 
@@ -213,7 +214,7 @@ def test_web_process_imports_only_the_shared_packages() -> None:
         for module, imported in find_imports(["dashboard"], ["zkbridge"])
         if not is_within(module, ["dashboard.management", "dashboard.cli"])
         and not is_within(
-            imported, ["zkbridge.protocol", "zkbridge.common", "zkbridge.ipc", "zkbridge.files", "zkbridge.trust"]
+            imported, [f"zkbridge.{name}" for name in ("protocol", "common", "ipc", "files", "trust", "trust_adapter")]
         )
     ]
 

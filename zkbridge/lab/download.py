@@ -23,6 +23,9 @@ SHA512 = (
     "6b599977c90e5eb81c0fce6b82ef44aa782621535417cffc4c2a0a51a56f2cdf"
 )
 
+TIMEOUT_SECONDS = 30
+CHUNK_BYTES = 65_536
+
 
 def find_or_download(environ: Mapping[str, str] = os.environ) -> java.Java:
     """Locate Java and ZooKeeper. If there is no suitable ZooKeeper, download it, with progress on standard error.
@@ -46,15 +49,26 @@ def _install(home: Path) -> None:
     import requests
     from tqdm import tqdm
 
+    from zkbridge.trust_adapter import TrustingAdapter
+
+    def fetch(url: str, path: str, _: object) -> None:  # pooch's own downloader takes no adapter.
+        with (
+            requests.Session() as session,
+            open(path, "wb") as file,
+            tqdm(unit="B", unit_scale=True, leave=False, delay=0.1) as progress,
+        ):
+            session.mount("https://", TrustingAdapter())
+            response = session.get(url, stream=True, timeout=TIMEOUT_SECONDS)
+            response.raise_for_status()
+            progress.total = int(response.headers.get("Content-Length", 0))
+            for chunk in response.iter_content(CHUNK_BYTES):
+                progress.update(file.write(chunk))
+
     pooch.get_logger().setLevel(logging.WARNING)
     try:
         home.parent.mkdir(parents=True, exist_ok=True)
-        with (
-            tempfile.TemporaryDirectory(prefix=".download-", dir=home.parent) as scratch,
-            # pooch sets the total. Its own bar would stay open after an error, on the same line as the message.
-            tqdm(total=1, unit="B", unit_scale=True, leave=False, delay=0.1) as progress,
-        ):
-            archive = pooch.retrieve(URL, f"sha512:{SHA512}", path=scratch, progressbar=progress)
+        with tempfile.TemporaryDirectory(prefix=".download-", dir=home.parent) as scratch:
+            archive = pooch.retrieve(URL, f"sha512:{SHA512}", path=scratch, downloader=fetch)
             unpacked = Path(scratch, "unpacked")
             _unpack(archive, unpacked)
             try:
@@ -66,7 +80,7 @@ def _install(home: Path) -> None:
     except requests.HTTPError as error:
         reason = f"the server answered {error}".partition(" for url")[0]
     except requests.exceptions.SSLError:
-        reason = "the TLS connection could not be verified (for a private CA, set REQUESTS_CA_BUNDLE)"
+        reason = "the TLS connection could not be verified (add a private CA to the system's store or SSL_CERT_FILE)"
     except requests.RequestException:
         reason = "the connection failed or was interrupted"
     except ValueError:

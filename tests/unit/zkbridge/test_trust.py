@@ -1,12 +1,17 @@
 """The certificate authorities for receivers and single sign-on."""
 
+import asyncio
+import contextlib
 import ssl
 from pathlib import Path
 
 import pytest
+import requests
 
+from tests.support.timeouts import TIMEOUT_SECONDS
 from tests.unit.zkbridge.zookeeper.certificates import CertificateAuthority
 from zkbridge import trust
+from zkbridge.trust_adapter import TrustingAdapter
 
 
 @pytest.mark.parametrize(("content", "expected_count"), [(None, 3), ("not a certificate", 2)])
@@ -20,3 +25,23 @@ def test_certificate_file_adds_to_the_system_and_the_context(
     paths = ssl.get_default_verify_paths()._replace(openssl_cafile=str(system))
     monkeypatch.setattr(ssl, "get_default_verify_paths", lambda: paths)
     assert len(trust.add_authorities(ssl.create_default_context(cafile=own)).get_ca_certs()) == expected_count
+
+
+@pytest.mark.parametrize("variable", ["SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "UNRELATED"])
+async def test_https_proxy_is_reached_only_if_its_authority_is_trusted(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, variable: str
+) -> None:
+    authority = CertificateAuthority(tmp_path)
+    monkeypatch.setenv(variable, str(authority.ca))
+    methods = []
+
+    async def accept(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        methods.append((await reader.readline()).split()[0])
+        writer.close()
+
+    async with await asyncio.start_server(accept, "127.0.0.1", 0, ssl=authority.server_context("127.0.0.1")) as proxy:
+        proxies = {"https": f"https://127.0.0.1:{proxy.sockets[0].getsockname()[1]}"}
+        with requests.Session() as session, contextlib.suppress(requests.ConnectionError):
+            session.mount("https://", TrustingAdapter())
+            await asyncio.to_thread(session.get, "https://sso.example", proxies=proxies, timeout=TIMEOUT_SECONDS)
+    assert methods == ([] if variable == "UNRELATED" else [b"CONNECT"])

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.unit.zkbridge.zookeeper.certificates import CertificateAuthority
 from zkbridge.lab import download, java
 from zkbridge.lab.system_packages import JAVA_PACKAGE, format_install_hint
 
@@ -98,7 +99,7 @@ def test_hint_has_the_command_for_this_system(
 
 
 @pytest.fixture
-def responses(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[str]]:
+def responses(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[list[str]]:
     """Serve an archive in Apache's layout. Each request consumes one item of the list, which says how to respond."""
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w:gz") as tar:
@@ -118,9 +119,12 @@ def responses(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[str]]:
             self.wfile.write(bodies.get(response, archive))
 
     with HTTPServer(("127.0.0.1", 0), Handler) as server:
+        authority = CertificateAuthority(tmp_path)
+        server.socket = authority.server_context("127.0.0.1").wrap_socket(server.socket, server_side=True)
+        monkeypatch.setenv("SSL_CERT_FILE", str(authority.ca))
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
         monkeypatch.setenv("no_proxy", "127.0.0.1")
-        monkeypatch.setattr(download, "URL", f"http://127.0.0.1:{server.server_port}/zookeeper.tar.gz")
+        monkeypatch.setattr(download, "URL", f"https://127.0.0.1:{server.server_port}/zookeeper.tar.gz")
         monkeypatch.setattr(download, "SHA512", hashlib.sha512(archive).hexdigest())
         yield planned
         server.shutdown()
@@ -151,6 +155,13 @@ def test_failed_download_leaves_nothing_and_can_be_repeated(
         download.find_or_download(environ)
     assert not list_cached_files(environ)
     assert download.find_or_download(environ) == java.find(environ)
+
+
+@pytest.mark.usefixtures("responses")
+def test_unknown_authority_is_reported_with_the_remedy(environ: Environ, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("SSL_CERT_FILE")
+    with pytest.raises(java.JavaMissingError, match="SSL_CERT_FILE"):
+        download.find_or_download(environ)
 
 
 def test_unreachable_server_is_reported_with_the_alternative(environ: Environ, monkeypatch: pytest.MonkeyPatch) -> None:
