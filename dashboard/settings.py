@@ -197,6 +197,8 @@ MAX_BODY_BYTES_BY_PATH = {
     "/api/znodes": 2_500_000,
     "/api/decode": 2_500_000,
 }
+# A value of this size fits into those bodies in base64, beside MAX_BODY for the rest. The front end has the same limit.
+MAX_VALUE_BYTES = 1_800_000
 # Maps each file upload endpoint to its content type. These bodies are written to disk.
 UPLOADS = {
     "/api/jobs/import": "application/x-ndjson",

@@ -107,13 +107,16 @@ def get_max_body_bytes(path: str) -> int:
 
 
 def _describe_limit(path: str) -> str:
-    max_kib = get_max_body_bytes(path) // 1024
     if path not in settings.MAX_BODY_BYTES_BY_PATH:
-        return f"Send at most {max_kib:,} KiB."
-    return (
-        f"A value can have at most {max_kib * 3 // 4:,} KiB, or {max_kib // 2:,} KiB if you send it in hex. "
-        "Use an import for a larger one."
-    )
+        return f"Send at most {get_max_body_bytes(path) // 1024:,} KiB."
+    max_bytes = settings.MAX_VALUE_BYTES
+    hint = f"Send a value of at most {max_bytes:,} bytes, or {max_bytes * 2 // 3:,} if it is in hex."
+    if path == "/api/znodes":
+        hint += (
+            " ZooKeeper itself accepts less than 1 MiB, unless jute.maxbuffer is raised on all servers."
+            " If it is, use an import for a larger value."
+        )
+    return hint
 
 
 @async_only_middleware

@@ -6,11 +6,13 @@ import type { AddedNodes, AddedServer, Endpoints, ErrorResponse, HealedFaults } 
 import { clusterUrl } from "./urls";
 
 /**
- * The largest znode value that fits into one request after base64 encoding.
+ * The largest znode value that fits into one request after base64 encoding: `MAX_VALUE_BYTES` in the settings.
  *
  * ZooKeeper's own limit, `jute.maxbuffer`, is about 1 MB by default and is checked when the value is sent.
  */
 export const MAX_DATA_BYTES = 1_800_000;
+
+export const LARGER_VALUE_ADVICE = "A larger value needs an import, and a raised jute.maxbuffer on all servers.";
 
 type HttpMethod = keyof Endpoints;
 export type ApiPath<Method extends HttpMethod> = keyof Endpoints[Method] & string;

@@ -2,7 +2,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, query } from "lit/decorators.js";
 import { live } from "lit/directives/live.js";
-import { MAX_DATA_BYTES } from "../../api/client";
+import { LARGER_VALUE_ADVICE, MAX_DATA_BYTES } from "../../api/client";
 import { TEXT_DECODER_PREFIX } from "../../api/decoded_data";
 import { renderEscaped } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
@@ -321,7 +321,7 @@ function renderSizeLimit(editor: EditorController): TemplateResult | typeof noth
   if (willBeEncoded) return nothing;
   const isTooLarge = byteLength !== null && byteLength > MAX_DATA_BYTES;
   if (!isTooLarge) return nothing;
-  const advice = `The editor’s limit is ${formatCount(MAX_DATA_BYTES)} bytes. Use an import for larger values.`;
+  const advice = `The editor’s limit is ${formatCount(MAX_DATA_BYTES)} bytes. ${LARGER_VALUE_ADVICE}`;
   return renderNotice("problem", html`<b>The data is ${formatCount(byteLength)} bytes.</b> ${advice}`);
 }
 

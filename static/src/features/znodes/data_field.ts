@@ -1,7 +1,7 @@
 // The field for the data of a new znode, which is typed or read from a file.
 import { html, type TemplateResult } from "lit";
 import { live } from "lit/directives/live.js";
-import { MAX_DATA_BYTES } from "../../api/client";
+import { LARGER_VALUE_ADVICE, MAX_DATA_BYTES } from "../../api/client";
 import { toBase64 } from "../../format/bytes";
 import { escapeInvisible } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
@@ -79,7 +79,7 @@ export async function readInputFile(file: File): Promise<InputFile> {
 function getSizeError(size: number): string {
   if (size <= MAX_DATA_BYTES) return "";
   const limit = `The limit here is ${formatCount(MAX_DATA_BYTES)} bytes.`;
-  return `The data is ${pluralize(size, "byte")}. ${limit} Use an import for larger values.`;
+  return `The data is ${pluralize(size, "byte")}. ${limit} ${LARGER_VALUE_ADVICE}`;
 }
 
 function getJsonError(text: string): string {

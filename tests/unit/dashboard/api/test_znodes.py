@@ -462,9 +462,12 @@ async def test_create_rejects_path_too_long_for_a_url(operator: SignedInUser, hu
 
 @pytest.mark.usefixtures("readable_parent")
 async def test_refusal_of_a_large_value_states_a_size_that_is_accepted(operator: SignedInUser, hub: FakeHub) -> None:
-    async def create(size_kib: int) -> Any:
-        data = {"encoding": "base64", "value": base64.b64encode(bytes(size_kib * 1024)).decode()}
-        return await operator.post("/api/znodes", {"path": "/a", "data": data})
+    async def send(url: str, encoding: str, size_bytes: int) -> Any:
+        value = bytes(size_bytes).hex() if encoding == "hex" else base64.b64encode(bytes(size_bytes)).decode()
+        return await operator.post(url, {"path": "/" + "a" * 10_000, "data": {"encoding": encoding, "value": value}})
 
-    limit_kib = numbers_in((await create(1_926)).json()["problem"]["hint"])[0]
-    assert [(await create(size)).status_code for size in (limit_kib, limit_kib + 2)] == [201, 413]
+    hints = [(await send(url, "base64", 1_972_224)).json()["problem"]["hint"] for url in ("/api/znodes", "/api/decode")]
+    assert [("jute.maxbuffer" in hint, "import" in hint) for hint in hints] == [(True, True), (False, False)]
+    for encoding, size_bytes in zip(("base64", "hex"), numbers_in(hints[0]), strict=False):
+        assert size_bytes > 2**20
+        assert (await send("/api/znodes", encoding, size_bytes)).status_code == 201
