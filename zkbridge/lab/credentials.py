@@ -21,6 +21,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 from kazoo.client import KazooClient
+from kazoo.handlers.threading import KazooTimeoutError
+from kazoo.retry import RetryFailedError
 from kazoo.security import make_acl, make_digest_acl_credential
 
 from zkbridge.lab.paths import OPEN_ELECTION
@@ -74,8 +76,12 @@ def read_quorum_login(path: Path) -> DigestMd5Exchange:
     return DigestMd5Exchange("server", read(path).partition(":")[2], "zookeeper-quorum", "zk-quorum-sasl-md5")
 
 
-def prepare_tree(hosts: str, user: SuperUser) -> None:
-    """Create a new lab's znodes as the superuser. Connecting blocks for up to `CONNECT_TIMEOUT_SECONDS`."""
+def prepare_tree(hosts: str, user: SuperUser) -> bool:
+    """Create a new lab's znodes as the superuser. Connecting blocks for up to `CONNECT_TIMEOUT_SECONDS`.
+
+    Returns:
+        False if the servers did not respond in time. The call can then be repeated.
+    """
     # Keep kazoo's informational messages off the demo's terminal.
     kazoo_logger = logging.getLogger(__name__)
     kazoo_logger.setLevel(logging.WARNING)
@@ -87,9 +93,12 @@ def prepare_tree(hosts: str, user: SuperUser) -> None:
         for path in (CHAIN.election, CHAIN.registry):
             client.retry(client.ensure_path, path, READ_ONLY_ACL)
         client.retry(client.ensure_path, OPEN_ELECTION)
+    except (KazooTimeoutError, RetryFailedError):
+        return False
     finally:
         client.stop()
         client.close()
+    return True
 
 
 def sign(secret: str, recipient: str, body: bytes) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import sys
+from functools import partial
 
 from zkbridge.common import LAB_MARKER_FILE
 from zkbridge.common.clusters import DEFAULT_MAX_CHILDREN, Cluster
@@ -120,7 +121,8 @@ class Demo(Site):
     async def wait_until_ready(self) -> None:
         """Wait for a quorum, start the nodes, and then wait until the nodes and the bridge are ready."""
         await self._wait_for_servers()
-        await asyncio.to_thread(credentials.prepare_tree, self.ensemble.hosts, self._superuser)
+        prepare_tree = partial(asyncio.to_thread, credentials.prepare_tree, self.ensemble.hosts, self._superuser)
+        await self.wait_for("server-1", prepare_tree, "the servers to create the lab's znodes")
         await self._start_nodes()
         status = await self.wait_until_live()
         self.terminal.print_step("bridge", f"live, {status.znodes} znodes")
