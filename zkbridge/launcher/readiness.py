@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import Any, TypeVar
 
@@ -34,16 +33,6 @@ async def serves_http(host: str, port: int, path: str) -> bool:
     status_line = response[: len(b"HTTP/1.1 200")]
     version, _, status = status_line.partition(b" ")
     return version.startswith(b"HTTP/1.") and status.isdigit() and int(status) < 500
-
-
-async def poll_until(check: ReadinessCheck, timeout_seconds: float) -> bool:
-    """Call ``check`` every 50 ms until it returns True. Return False on timeout."""
-    deadline = time.monotonic() + timeout_seconds
-    while not await check():
-        if time.monotonic() > deadline:
-            return False
-        await asyncio.sleep(0.05)
-    return True
 
 
 RECONNECT_DELAY_SECONDS = 0.1

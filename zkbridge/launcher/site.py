@@ -6,7 +6,6 @@ import asyncio
 import contextlib
 import json
 import logging
-import math
 import os
 import signal
 import socket
@@ -81,6 +80,7 @@ logger = logging.getLogger(__name__)
 
 # The timeout for each startup step. All steps together take a few seconds, but minutes on a fraction of a core.
 STEP_TIMEOUT_SECONDS = 600.0
+STEP_POLL_INTERVAL_SECONDS = 0.05
 # A slow step says what it is waiting for, first after this time, and then once per interval.
 STEP_NOTICE_SECONDS = 10.0
 STEP_NOTICE_INTERVAL_SECONDS = 60.0
@@ -379,15 +379,13 @@ class Site(ABC):
         Raises:
             StartupError: The process has exited for good, or the step has timed out.
         """
-
-        async def is_ready() -> bool:
-            if self.supervisor.has_exited(name):
-                exit_status = await self.supervisor.wait_for_exit(name)
-                raise StartupError(self._format_failure(name, f"exited with {_format_exit(exit_status)}"))
-            return await check()
-
         async with self._run_step(name, subject or name):
-            await readiness.poll_until(is_ready, math.inf)
+            while not self.supervisor.has_exited(name):
+                if await check():
+                    return
+                await asyncio.sleep(STEP_POLL_INTERVAL_SECONDS)
+            exit_status = await self.supervisor.wait_for_exit(name)
+        raise StartupError(self._format_failure(name, f"exited with {_format_exit(exit_status)}"))
 
     async def wait_until_live(self) -> Status:
         """Wait until the first bridge is live, and has checked the servers. Raise `StartupError` on timeout."""

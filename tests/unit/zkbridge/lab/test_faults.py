@@ -13,14 +13,13 @@ from collections.abc import Mapping
 
 import pytest
 
-from tests.support.timeouts import TIMEOUT_SECONDS
+from tests.support.polling import wait_until
 from zkbridge.lab import faults
 from zkbridge.lab.faults import ENSEMBLE, FaultInjector
 from zkbridge.lab.links import LinkState
 from zkbridge.lab.network import Network, RelayError
 from zkbridge.lab.node_names import is_node
 from zkbridge.lab.records import TIME_LIMIT, ProcessRecord
-from zkbridge.launcher.readiness import poll_until
 from zkbridge.protocol.base import CommandError
 
 pytestmark = pytest.mark.usefixtures("virtual_time")
@@ -95,11 +94,7 @@ async def supervisor() -> FakeSupervisor:
 async def wait_for_expiry(supervisor: FakeSupervisor) -> None:
     """Wait until all faults have expired, and check that they did not end before their one-second time limit."""
     started_at = time.monotonic()
-
-    async def is_healed() -> bool:
-        return not supervisor.faults.active
-
-    assert await poll_until(is_healed, TIMEOUT_SECONDS)
+    await wait_until("all faults are healed", lambda: not supervisor.faults.active, interval_seconds=0.05)
     assert time.monotonic() - started_at > 0.95
 
 
@@ -238,11 +233,7 @@ async def test_failed_restart_is_retried(supervisor: FakeSupervisor, monkeypatch
     supervisor.failing_starts = 2
     (fault,) = supervisor.faults.active
     supervisor.faults._on_expired(fault)
-
-    async def is_healed() -> bool:
-        return not supervisor.faults.active
-
-    assert await poll_until(is_healed, TIMEOUT_SECONDS)
+    await wait_until("all faults are healed", lambda: not supervisor.faults.active, interval_seconds=0.05)
     assert "server-2" in supervisor.running
 
 
