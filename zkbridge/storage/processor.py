@@ -4,6 +4,7 @@ The x86-64 wheels of DuckDB 2.0.1 use AVX2 without checking for it, so importing
 Only the history process and ``zooscope migrate`` may import DuckDB.
 """
 
+import platform
 import signal
 import subprocess
 import sys
@@ -16,7 +17,9 @@ NO_AVX2_HINT = "Use a processor with AVX2. For a virtual machine, set the CPU ty
 
 
 def lacks_avx2() -> bool:
-    """Return whether DuckDB dies of an illegal instruction. This starts a process, and waits for it."""
+    """Return whether DuckDB dies of an illegal instruction on x86-64. This starts a process, and waits for it."""
+    if platform.machine() != "x86_64":
+        return False
     command = [sys.executable, "-P", "-c", "import duckdb; duckdb.connect()"]
     try:
         result = subprocess.run(command, env=ipc.build_child_environment(), capture_output=True, check=False)
