@@ -64,6 +64,7 @@ class BridgeConfig:
     remote: Bridges | None = None
     binding: Binding | None = None
     unused_state: tuple[UnusedState, ...] = ()
+    protected: tuple[str, ...] = ()
 
 
 class Features:
@@ -143,6 +144,7 @@ class Bridge:
             clock(),
             profile=extension.get_profile(config.hidden) if extension else ClusterProfile(),
             hidden=config.hidden,
+            protected=config.protected,
             chroot=config.connection.hosts.chroot,
             limits=config.limits,
             has_credentials=config.connection.credentials.are_configured,

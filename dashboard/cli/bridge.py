@@ -109,6 +109,7 @@ def bridge(
         socket=Path(socket or selected.socket).absolute(),
         connection=connection,
         hidden=PathFilter(selected.hidden, selected.redacted),
+        protected=selected.protected,
         limits=ServerLimits.from_cluster(selected),
         allow_changes=selected.allow_changes,
         notifications=msgspec.structs.replace(notifications, reload=load_notifications),

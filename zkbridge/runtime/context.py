@@ -58,6 +58,7 @@ class Context:
             each update. If it is None, the work is not limited.
         has_credentials: Whether the bridge authenticates to ZooKeeper.
         max_children: The longest list of children that the mirror may request.
+        protected: The subtrees that no user can change. Previews use them, and the web process enforces them.
         event_observed: Features send this signal to report an event.
         session: The latest state of the bridge's own session.
         clock_steps_ms: The sum of the steps of the wall clock since the start.
@@ -74,6 +75,7 @@ class Context:
     limits: ServerLimits = field(default_factory=ServerLimits)
     has_credentials: bool = False
     max_children: int = DEFAULT_MAX_CHILDREN
+    protected: tuple[Path, ...] = ()
     inputs: Inputs = field(default_factory=Inputs, init=False)
     topics: TopicRegistry = field(default_factory=TopicRegistry, init=False)
     event_observed: Signal[[Event]] = field(default_factory=Signal, init=False)

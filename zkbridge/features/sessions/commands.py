@@ -15,6 +15,7 @@ from zkbridge.features.sessions.topics import (
     OWN_SESSION_ERROR,
     SessionTopics,
     describe_fingerprint_change,
+    find_protected_error,
     too_large_to_close,
 )
 from zkbridge.features.znodes.subtree_reader import CatchUp
@@ -22,7 +23,7 @@ from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import Member, format_address, format_hex, parse_hex
 from zkbridge.model.transaction_size import close_session_bytes
-from zkbridge.protocol import calls, prefixes
+from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Ms
 from zkbridge.protocol.sessions import (
     ExpiredSession,
@@ -155,15 +156,9 @@ class SessionExpiryCommands:
                 "invalid-state", "Another request is already expiring this session.", "Check whether it still exists."
             )
         ephemeral_paths = self._tree.owners.get(session, ())
-        protected_path = next(
-            (path for path in ephemeral_paths if prefixes.is_covered(request.protected_paths, path)), ""
-        )
-        if protected_path:
-            raise CommandError(
-                "protected",
-                f"This session owns {protected_path}, which is protected and would be deleted with the session.",
-                "Use ZooKeeper's own tools.",
-            )
+        # The web process's list also has /zookeeper, and applies even if the bridge's configuration differs.
+        if error := find_protected_error(ephemeral_paths, request.protected_paths):
+            raise CommandError(error.code, error.message, error.hint)
         change_description = (
             describe_fingerprint_change(request.fingerprint, preview.fingerprint)
             if request.fingerprint and preview.exists

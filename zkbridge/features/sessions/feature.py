@@ -52,6 +52,7 @@ class SessionsFeature:
             detector=applications.detector,
             chroot=context.chroot,
             has_hidden_paths=bool(context.hidden.hidden),
+            protected_paths=context.protected,
             max_request_bytes=context.limits.packet_bytes.value,
         )
         self.churn = self.topics.churn

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import islice
 from typing import Any, Literal
 
@@ -23,6 +23,7 @@ from zkbridge.model.text import format_count
 from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES, close_session_bytes
 from zkbridge.protocol import topics
 from zkbridge.protocol.base import ErrorInfo, Ms
+from zkbridge.protocol.prefixes import is_covered
 from zkbridge.protocol.sessions import (
     EndedSession,
     ExpiryPreview,
@@ -89,6 +90,14 @@ def describe_fingerprint_change(previous: str, current: str) -> str:
     return "It has created ephemeral znodes since the preview" if has_newer else ""
 
 
+def find_protected_error(owned: Collection[str], protected_paths: Sequence[str]) -> ErrorInfo | None:
+    """Explain that a session cannot be expired if it owns a znode at or under a protected path."""
+    if path := next((path for path in owned if is_covered(protected_paths, path)), ""):
+        message = f"The session cannot be expired here, because that would delete {path}, which is protected."
+        return ErrorInfo("protected", message, "Use ZooKeeper's own tools.")
+    return None
+
+
 def too_large_to_close(size_bytes: int, *, is_lower_bound: bool = False) -> ErrorInfo:
     """Explain that a session has too many ephemeral znodes to be expired, and how to end it safely."""
     return ErrorInfo(
@@ -137,11 +146,13 @@ class SessionTopics:
         detector: ApplicationDetector,
         chroot: str = "",
         has_hidden_paths: bool = False,
+        protected_paths: Sequence[str] = (),
         max_request_bytes: int = MAX_CLOSE_SESSION_BYTES,
     ) -> None:
         self.max_close_bytes = min(max_request_bytes, MAX_CLOSE_SESSION_BYTES)
         self._chroot = chroot
         self._has_hidden_paths = has_hidden_paths
+        self._protected_paths = protected_paths
         self._tree = tree
         self._registry = registry
         self._names = names
@@ -271,6 +282,8 @@ class SessionTopics:
             refusal = HIDDEN_PATHS_ERROR
         elif session == self._own_status.session:
             refusal = OWN_SESSION_ERROR
+        elif protected_error := find_protected_error(owned, self._protected_paths):
+            refusal = protected_error
         elif close_bytes > self.max_close_bytes:
             refusal = too_large_to_close(close_bytes, is_lower_bound=is_lower_bound)
         return ExpiryPreview(

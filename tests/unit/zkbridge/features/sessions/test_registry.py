@@ -315,6 +315,18 @@ def test_preview_refuses_every_session_if_paths_are_hidden(monkeypatch: pytest.M
     assert refusal.code == "not-permitted"
 
 
+def test_preview_refuses_only_the_owners_of_protected_znodes(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(simulated_cluster, "Context", partial(Context, protected=("/lock",)))
+    cluster = SimulatedCluster().start_nodes(2)
+    cluster.put("/lock", owner=cluster.sessions["atlas"])
+    cluster.put("/lock2", owner=cluster.sessions["boreas"])
+    previews = [expiry_preview(cluster, cluster.sessions[name]) for name in ("atlas", "boreas")]
+    assert [(preview.exists, preview.refusal and preview.refusal.code) for preview in previews] == [
+        (True, "protected"),
+        (True, None),
+    ]
+
+
 def test_own_session_is_listed_and_cannot_be_expired() -> None:
     cluster = SimulatedCluster().start_nodes(1)
     cluster.inputs.session.send(SessionStatus("live", cluster.now, 1, session=C, timeout_ms=6_000), cluster.now)
