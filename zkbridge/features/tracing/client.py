@@ -114,7 +114,7 @@ class SessionTracker:
         state = self.state
         state.last_seen = now
         for operation in (request, *request.operations):
-            if operation.sequential and not operation.path.endswith("/"):
+            if operation.sequential:
                 self._on_sequential_create(parent_of(operation.path), now)
             for parent, election in self._elections_for(operation.path):
                 election.pending_requests += 1

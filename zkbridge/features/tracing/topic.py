@@ -291,7 +291,7 @@ class TracingTopic:
             return None
         if is_for_library:
             names = [name for name in names if verdict.LIBRARY_ZNODE_NAME.match(name) or _RECIPE_MARKER.search(name)]
-        omits_others = len(names) < self._tree.count_children(parent)
+        omits_others = any(get_sequence_number(name) is not None for name in {*self._tree.names(parent)} - {*names})
         group = self._detector.get(parent)
         reader_paths = (
             {member.path for member in group.members if member.is_reader} if group is not None else set[Path]()

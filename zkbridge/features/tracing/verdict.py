@@ -271,6 +271,10 @@ def _assess(
                 f"Has the lowest number, but watches {name_of(watched[0])}. If it sorts by name, it does not lead."
             )
             return None if _is_busy(client, activity) else Assessment("unknown", message)
+        if ranking.omits_others and activity.last_read_at:  # Its count of predecessors includes the others.
+            return Assessment(
+                "right", "Is first among its recipe's candidates. The recipe does not wait for the others."
+            )
         return _assess_first(client, activity, _describe_first(ranking) + herd_note, has_helper(path))
     if watched_predecessor is not None:
         message = f"Watches its predecessor, {name_of(watched_predecessor.path)}."
@@ -291,8 +295,6 @@ def _assess(
 
 
 def _describe_first(ranking: Ranking) -> str:
-    if ranking.omits_others:
-        return "Is first among its recipe's candidates, so it leads. The recipe does not wait for the others."
     if ranking.first_by_name:
         return (
             f"Has the lowest sequence number, but programs that sort by name choose {name_of(ranking.first_by_name)}."

@@ -665,4 +665,12 @@ def test_library_recipe_is_ranked_only_behind_similar_names(
     client.join()
     client.list_candidates()
     strict_ensemble.wait(4)
-    assert client.traced.position == position
+    assert (client.traced.position, client.traced.verdict == "right") == (position, position == 1)
+
+
+def test_candidate_without_a_prefix_is_judged(ensemble: FakeEnsemble) -> None:
+    client = Client(ensemble, prefix="")
+    client.join()
+    client.list_candidates()
+    ensemble.wait(4)
+    assert (client.traced.position, client.traced.verdict) == (1, "right")
