@@ -23,6 +23,8 @@ def _read_any_election(root: ZnodeView, matches: list[ZnodeView]) -> Application
     if not matches and any(root):
         return None  # These clients elect their leader in another way.
     status = read_text_names(root, matches)
+    if len({"__lock__" in znode.name for znode in matches}) > 1:
+        status = status._replace(message="kazoo's recipes do not wait for other programs, so two may lead.")
     by_name = sorted(matches, key=lambda znode: znode.name)
     if by_name and by_name[0] is not matches[0]:
         message = (
@@ -36,8 +38,9 @@ def _read_any_election(root: ZnodeView, matches: list[ZnodeView]) -> Application
 
 
 # This pattern would match every queue, so it applies only at a path that is known to be an election.
+# A prefix may end in a digit. The leading zeros tell its sequence number from a timestamp.
 ANY_ELECTION = Declaration(
-    "sequential znodes", rf".*\d{{10}}|.*{SEQUENCE}", "election", _read_any_election, is_ordered=True
+    "sequential znodes", rf".*000\d{{7}}|.*{SEQUENCE}", "election", _read_any_election, is_ordered=True
 )
 
 

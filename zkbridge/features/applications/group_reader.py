@@ -122,8 +122,13 @@ class GroupReader:
         matched = self._matches.get(path)
         candidates = sorted(matched, key=rank)
         if (pinned := self._pinned.get(path)) is not None:
-            # The course's pattern would omit the candidates that have another prefix.
-            others = [candidate for candidate in candidates if candidate is not course.ELECTION]
+            # A queue's pattern would omit the candidates that have another prefix.
+            count = sum(get_sequence_number(name) is not None for name in self._tree.names(path))
+            others = [
+                candidate
+                for candidate in candidates
+                if candidate is not course.ELECTION and not (candidate.is_ordered and len(matched[candidate]) < count)
+            ]
             # A membership's pattern, such as that of kazoo's ShallowParty, also matches candidates with a unique ID.
             return sorted([pinned, *others], key=lambda item: 1 if item is pinned else 2 * (item.kind == "membership"))
         current = self._declarations.get(path)

@@ -30,6 +30,8 @@ def get_group(cluster: SimulatedCluster, path: str = "/election") -> Group:
     [
         ("a" * 32 + "-n_", "b" * 32 + "-n_"),
         ("p_", "p_"),
+        ("a_", "a_", "lock-"),
+        ("a_", "a_", "bbbbbbbb-bbbb-bbbb-bbbb-bbbbbbbbbbbb-n_"),
         ("", ""),
         ("n_", "n_"),
         ("node1", "node2"),
@@ -41,6 +43,13 @@ def test_any_sequential_child_is_a_candidate(prefixes: tuple[str, ...]) -> None:
     paths = join(cluster, *prefixes)
     group = get_group(cluster)
     assert ([member.path for member in group.members], group.leader, group.problems) == (paths, paths[0], [])
+
+
+def test_timestamp_is_not_a_sequence_number() -> None:
+    cluster = start()
+    cluster.put("/election/node-1798762000000", owner=0x71)
+    cluster.put("/election/node-1798761999999", owner=0x72)
+    assert get_group(cluster).leader == ""
 
 
 def test_other_paths_need_a_known_prefix() -> None:
