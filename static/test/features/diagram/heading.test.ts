@@ -207,10 +207,10 @@ it("describes the member that last left a registry, but only for a while", () =>
 });
 
 it("does not blame a session for a znode that its owner may have deleted", () => {
-  const promoted = buildNode("ann", { state: "dead", since: NOW, znode: "/service_registry/n_0000000002" });
+  const promoted = buildNode("draco", { state: "dead", since: NOW, znode: "/service_registry/n_0000000002" });
   delete promoted.lab;
   const diagram = buildDiagram([promoted], { group: REGISTRY.path, leader: "" });
-  expect(describeGroup(diagram, REGISTRY, { now: NOW })).toBe("ann left: its address n_…2 was deleted.");
+  expect(describeGroup(diagram, REGISTRY, { now: NOW })).toBe("draco left: its address n_…2 was deleted.");
 });
 
 const KAFKA: Group = { path: "/kafka", kind: "election", layout: "Kafka", members: [], leader_title: "controller" };

@@ -72,7 +72,7 @@ async def test_scenario_does_not_wait_for_a_watch_on_the_candidate_of_another_cl
     assert (await harness.finish()).state == "passed"
 
 
-@pytest.mark.parametrize(("stops", "numbers"), [(True, [1, 2]), (False, [1, 2, 1])])
+@pytest.mark.parametrize(("stops", "numbers"), [(True, [1, 2]), (False, [1, 2, 5])])
 async def test_failed_check_fails_the_run(stops: bool, numbers: list[int]) -> None:
     async def fail_checks(script: Script) -> None:
         script.stops_at_failed_check = stops
