@@ -87,7 +87,7 @@ def test_leader_is_unknown_while_names_and_numbers_disagree() -> None:
     assert get_group(cluster).leader == lowest
 
 
-def test_election_with_a_fixed_znode_is_not_said_to_lack_a_leader() -> None:
+def test_election_with_a_fixed_znode_is_not_reported_to_lack_a_leader() -> None:
     cluster = start()
     cluster.put("/election/leader", owner=0x71)
     cluster.delete("/election/leader")
