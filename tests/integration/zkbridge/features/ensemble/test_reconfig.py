@@ -30,7 +30,6 @@ from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.common.clusters import Cluster
 from zkbridge.features.ensemble.reconfig import ReconfigCommands
 from zkbridge.features.ensemble.state import EnsembleState
-from zkbridge.lab.credentials import set_acl
 from zkbridge.launcher.ports import free_ports
 from zkbridge.model.dynamic_config import parse_config
 from zkbridge.protocol.base import CommandError, ErrorInfo
@@ -156,9 +155,14 @@ async def start_joining_server(ensemble: RunningEnsemble, role: str = "participa
 async def test_acl_error_explains_how_to_grant_write_access(bridge: Bridge, ensemble_of_three: RunningEnsemble) -> None:
     await bridge.wait_for_members("1", "2", "3")
     read_only_acl = [make_acl("world", "anyone", read=True)]
-    await asyncio.to_thread(
-        set_acl, ensemble_of_three.hosts, ensemble_of_three.super_user, "/zookeeper/config", read_only_acl
-    )
+
+    def restrict_config() -> None:
+        with connected(
+            ensemble_of_three.hosts, auth_data=[("digest", ensemble_of_three.super_user.credentials)]
+        ) as client:
+            client.set_acls("/zookeeper/config", read_only_acl)
+
+    await asyncio.to_thread(restrict_config)
     assert int(await bridge.version(), 16), "the configuration must have a version if reconfigEnabled is set"
     preview = await bridge.preview(roles={"1": "observer"})
     assert preview.refusal is None
