@@ -145,7 +145,10 @@ class ValueRecorder:
 
         paths = list(islice(self._revealed_paths, MAX_PAGE_PATHS))
         self._revealed_paths.difference_update(paths)
-        # The deletions of the znodes that are absent now have been received, but may not have been stored yet.
+        # The creations of the znodes that an ACL has concealed may not have been stored yet.
+        await self._recording.wait_until_settled()
+        self._recording.flush()
+        # Nor may the deletions of the znodes that are absent now, although they have been received.
         absent = await self._list_absent_descendants(paths, was_missed)
         await self._recording.wait_until_settled()
         self._recording.flush()

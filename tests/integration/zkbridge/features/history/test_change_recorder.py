@@ -533,3 +533,15 @@ async def test_reconciliation_waits_for_a_stream_that_is_behind_the_tree(tmp_pat
     harness.is_streaming = False
     await until(harness.is_complete)
     await harness.stop()
+
+
+async def test_new_child_of_a_znode_that_is_deleted_while_private_is_deleted_too(tmp_path: Path) -> None:
+    harness = Harness(tmp_path)
+    await until(lambda: harness.is_complete() and harness.recorder._values._unreadable_cursor is None)
+    harness.create("/a/child", 2, b"")
+    harness.tree.apply({"/a": Znode(1, 1, is_unreadable=True), "/a/child": None}, 3)
+    harness.tree.apply({"/a": None}, 5)
+    await harness.recorder._values._mark_revealed_page()  # The child's row is still in the buffer.
+    rows = (await harness.recorder.queries.read(ReadChanges("/a/child"))).rows
+    assert [row.kind for row in rows if row.kind != "gap"] == ["created", "deleted"]
+    await harness.stop()
