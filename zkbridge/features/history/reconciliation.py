@@ -144,10 +144,15 @@ WITH RECURSIVE concealed AS (
         ASOF JOIN concealed ON parent || '/' >= range_start WHERE parent || '/' < range_end
     )
 ), ends AS MATERIALIZED (
-    -- The deletion of an ancestor can belong to the other side of an interruption. Its successor is in the snapshot.
+    -- The deletion of an ancestor can have been recorded during an interruption, or belong to its other side.
     FROM deleted UNION ALL FROM (
-        SELECT NULL, id: md5_number(path(parent, name)), if(name = '', NULL, md5_number(parent)), (czxid, ctime)
-        FROM snapshot WHERE czxid > $watermark AND $since_ms > 0
+        SELECT NULL, id: md5_number(path(parent, name)), any_value(if(name = '', NULL, md5_number(parent))),
+            (min(zxid), min(time_ms))
+        FROM (
+            SELECT parent, name, zxid: czxid, time_ms: ctime FROM snapshot WHERE czxid > $watermark
+            UNION ALL SELECT parent, name, zxid - 1, time_ms FROM changes
+            WHERE kind = 'deleted' AND zxid > $watermark AND since_ms = 0
+        ) WHERE $since_ms > 0 GROUP BY id
     ) ANTI JOIN deleted USING (id)
 ), bounded AS (
     SELECT row_index, id, bound FROM ends AS child ANTI JOIN ends AS parent ON child.parent_id = parent.id

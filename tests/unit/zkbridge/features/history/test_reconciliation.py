@@ -218,3 +218,14 @@ def test_deletion_is_not_inserted_before_rows_that_were_complete(tmp_path: Path)
         reconcile(history, {"/a": make_znode(9)}, 9, gap_end_zxid=5)
         rows = history.store.reader.read(ReadChanges("/", recursive=True, after=(9, 0))).rows
         assert [(row.kind, row.name) for row in rows][-1:] == [("deleted", "gone")]
+
+
+def test_deletions_in_a_gap_precede_the_recorded_deletion_of_their_parent(tmp_path: Path) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        for path in ("/a", "/a/b", "/a/b/c"):
+            history.write("created", path, version=0)
+        history.flush()
+        history.store.writer.append([Row(7, 0, START_MS, "deleted", "/a", "b")], 0)
+        reconcile(history, {"/a": make_znode(12)}, 20)
+        rows = history.store.reader.read(ReadChanges("/", recursive=True, kind="deleted")).rows
+        assert [(row.name, row.zxid) for row in rows] == [("c", 6), ("b", 7), ("a", 12)]
