@@ -129,7 +129,7 @@ def test_last_change_is_stored_when_stop_is_reported(serve: Serve, tmp_path: Pat
 
 @pytest.mark.ensemble
 @pytest.mark.parametrize("is_killed", [False, pytest.param(True, marks=pytest.mark.thorough)])
-def test_interrupted_job_leaves_no_temporary_acl_entry_or_says_so(
+def test_interrupted_job_leaves_no_temporary_acl_entry_or_reports_it(
     serve: Serve, tmp_path: Path, ensemble: RunningEnsemble, is_killed: bool
 ) -> None:
     acl = [make_acl("world", "anyone", read=True, delete=True)]
