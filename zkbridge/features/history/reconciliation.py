@@ -64,6 +64,9 @@ WITH last AS (
             FILTER (kind IN ('created', 'data') AND zxid <= $watermark) AS exact_mzxid,
         coalesce(arg_max(kind, sort_key(zxid, number)) FILTER (kind <> 'acl' AND zxid <= $watermark) <> 'deleted',
             false) AS existed,
+        -- An ACL change can be the only trace of a znode that was created in a gap.
+        arg_max(kind, sort_key(zxid, number)) FILTER ((kind <> 'acl' OR readable) AND zxid <= $watermark) <> 'deleted'
+            AS was_seen,
         arg_max(readable, sort_key(zxid, number)) FILTER (readable IS NOT NULL) AS readable,
         arg_max({ACL_VERSION}, sort_key(zxid, number)) FILTER (kind IN ('created', 'acl')) AS aversion,
         max(zxid) FILTER (kind IN ('created', 'acl')) AS acl_zxid,
@@ -87,6 +90,7 @@ SELECT parent, name, czxid, ctime, session, znode_kind, snapshot.readable, last.
     czxid = 0 AND NOT snapshot.readable AND $since_ms > 0 AS is_undated,
     -- A gap can begin in the middle of a transaction that deletes and re-creates a znode.
     NOT is_undated AND (czxid > coalesce(last.old_zxid, -1) OR (czxid = old_zxid AND NOT last.existed)) AS is_new,
+    was_seen AND (is_new OR NOT is_present) AS is_deleted,
     greatest(last.version, 0) AS old_version,
     -- Otherwise, only a restore from a backup brings back a deleted znode or an overwritten value.
     is_present AND NOT is_new AND last.existed IS NOT true AND (is_undated OR (old_zxid < $zxid AND czxid > 0))
@@ -139,8 +143,8 @@ WITH RECURSIVE concealed AS (
 ), deleted AS MATERIALIZED (
     SELECT row_index, id: md5_number(path(parent, name)), parent_id: if(name = '', NULL, md5_number(parent)),
         bound: if(is_present, (czxid, ctime), (gap_end_zxid, snapshot_ms))::STRUCT(zxid BIGINT, time_ms BIGINT)
-    FROM comparison WHERE existed AND (is_new OR NOT is_present) AND parent NOT IN (
-        SELECT parent FROM (SELECT DISTINCT parent FROM comparison WHERE existed AND (is_new OR NOT is_present))
+    FROM comparison WHERE is_deleted AND parent NOT IN (
+        SELECT parent FROM (SELECT DISTINCT parent FROM comparison WHERE is_deleted)
         ASOF JOIN concealed ON parent || '/' >= range_start WHERE parent || '/' < range_end
     )
 ), ends AS MATERIALIZED (

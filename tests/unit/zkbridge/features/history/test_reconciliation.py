@@ -229,3 +229,13 @@ def test_deletions_in_a_gap_precede_the_recorded_deletion_of_their_parent(tmp_pa
         reconcile(history, {"/a": make_znode(12)}, 20)
         rows = history.store.reader.read(ReadChanges("/", recursive=True, kind="deleted")).rows
         assert [(row.name, row.zxid) for row in rows] == [("c", 6), ("b", 7), ("a", 12)]
+
+
+def test_znode_whose_only_trace_in_a_gap_is_an_acl_change_is_deleted_before_its_parent(tmp_path: Path) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        history.write("created", "/a", version=0)
+        history.flush()
+        history.store.writer.append([Row(7, 0, START_MS, "acl", "/a", "b", is_exact=False, readable=True)], 0)
+        reconcile(history, {"/a": make_znode(12)}, 20)
+        rows = history.store.reader.read(ReadChanges("/", recursive=True, kind="deleted")).rows
+        assert [row.name for row in rows] == ["b", "a"]
