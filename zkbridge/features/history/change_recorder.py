@@ -388,6 +388,8 @@ class ChangeRecorder:
             is_found_creation = change.kind == "created" and _is_finding(change)
             if is_found_creation:
                 self._values.note_revealed(change.path)
+            elif change.kind == "deleted":
+                self._values.note_deleted(change.path)
             if change.kind in ("children", "gap") or self._coverage.includes(zxid, is_streaming):
                 continue
             # A later znode at the same path says nothing about this one.

@@ -88,6 +88,7 @@ class ValueRecorder:
         # The znodes that may have become readable, and how far a check of all others has come. None means done.
         self._revealed_paths: set[Path] = set()
         self._unreadable_cursor: messages.Position | None = (-1, 0)
+        self._paths_in_progress: set[Path] = set()
         tree.observers.append(self._on_differences)
 
     def wake(self) -> None:
@@ -104,6 +105,14 @@ class ValueRecorder:
         elif self._config and is_recordable(path):
             self._revealed_paths.add(path)
         self._backfill_due.set()
+
+    def note_deleted(self, path: Path) -> None:
+        """Check a deleted znode's descendants too, if the search from a revealed ancestor would now miss them."""
+        revealed, in_progress = self._revealed_paths, self._paths_in_progress
+        if not (revealed or in_progress) or not is_recordable(path):
+            return
+        if any(ancestor in revealed or ancestor in in_progress for ancestor in ancestors(path)):
+            self.note_revealed(path)
 
     def _on_differences(self, differences: Sequence[Difference] | None) -> None:
         for difference in differences or ():
@@ -145,15 +154,19 @@ class ValueRecorder:
 
         paths = list(islice(self._revealed_paths, MAX_PAGE_PATHS))
         self._revealed_paths.difference_update(paths)
-        # The creations of the znodes that an ACL has concealed may not have been stored yet.
-        await self._recording.wait_until_settled()
-        self._recording.flush()
-        # Nor may the deletions of the znodes that are absent now, although they have been received.
-        absent = await self._list_absent_descendants(paths, was_missed)
-        await self._recording.wait_until_settled()
-        self._recording.flush()
-        if absent:
-            absent &= await self._list_absent_descendants(paths, was_missed)
+        self._paths_in_progress = set(paths)
+        try:
+            # The creations of the znodes that an ACL has concealed may not have been stored yet.
+            await self._recording.wait_until_settled()
+            self._recording.flush()
+            # Nor may the deletions of the znodes that are absent now, although they have been received.
+            absent = await self._list_absent_descendants(paths, was_missed)
+            await self._recording.wait_until_settled()
+            self._recording.flush()
+            if absent:
+                absent &= await self._list_absent_descendants(paths, was_missed)
+        finally:
+            self._paths_in_progress = set()
         request = messages.ReadUnreadableWrites(cursor) if cursor and not paths else messages.ReadLastWrites(paths)
         page = await self._process.request(request)
         if not isinstance(page, ChangePage) or not self._recording.is_current or generation != self._tree.generation:

@@ -545,3 +545,19 @@ async def test_new_child_of_a_znode_that_is_deleted_while_private_is_deleted_too
     rows = (await harness.recorder.queries.read(ReadChanges("/a/child"))).rows
     assert [row.kind for row in rows if row.kind != "gap"] == ["created", "deleted"]
     await harness.stop()
+
+
+async def test_concealed_deletion_is_found_although_the_parent_is_deleted_when_access_returns(tmp_path: Path) -> None:
+    harness = Harness(tmp_path)
+    await until(lambda: harness.is_complete() and harness.recorder._values._unreadable_cursor is None)
+    harness.create("/a/b", 2, b"")
+    harness.create("/a/b/c", 3, b"")
+    harness.tree.apply({"/a": Znode(1, 1, is_unreadable=True), "/a/b/c": None, "/a/b": None}, 4)
+    harness.tree.apply({"/a": Znode(1, 1, aversion=2)}, 7)
+    harness.recorder.on_changes([Change(1, 5.0, "deleted", "/a/b", "0x7")])
+    await harness.recorder._values._mark_revealed_page()
+    past = await harness.recorder.queries.read_subtree(ReadSubtree("/", (8, 0)))
+    rows = (await harness.recorder.queries.read(ReadChanges("/a/b/c"))).rows
+    assert [row.kind for row in rows if row.kind != "gap"] == ["created", "deleted"]
+    assert [znode.path for znode in past.znodes] == ["/", "/a"]
+    await harness.stop()
