@@ -1,6 +1,7 @@
 """Run and review background jobs, and the commands ``zooscope jobs``, ``diff``, ``cp`` and ``mv``."""
 
 import json
+import os
 import posixpath
 import signal
 import sys
@@ -467,6 +468,10 @@ def download_export(source: Znode, target: Path, **query: object) -> Json:
 
     An interrupted export leaves no file, and only a complete one replaces any.
     """
+    if not os.access(target.parent, os.W_OK | os.X_OK):
+        raise click.ClickException(f"Cannot write {target}, because its directory is missing or not writable.")
+    if target.is_symlink():  # Such as /dev/stdout.
+        raise click.ClickException(f"{target} is a symbolic link, which the export would replace. Name a file.")
     if target.exists() and not target.is_file():
         raise click.ClickException(f"{target} is not a regular file.")
     if target.exists() and not options.get_flags().yes:

@@ -16,6 +16,7 @@ import click
 import pytest
 
 from dashboard.cli.api import Api, Connection, Json, find_connection
+from dashboard.cli.jobs import download_export
 from dashboard.cli.main import zooscope
 from dashboard.cli.options import ExportFile, Znode, parse_time
 from dashboard.cli.output import Table
@@ -209,3 +210,12 @@ def test_role_labels_match_the_pages() -> None:
 
 def test_rows_that_are_printed_separately_share_their_column_widths() -> None:
     assert Table("A", "B", aligned=True).format([("x", 1), ("long", 2)]) == ["A     B\nx     1", "long  2"]
+
+
+@pytest.mark.parametrize("name", ["link", "dangling", "missing/export"])
+def test_export_names_a_target_that_it_cannot_write_before_it_starts(tmp_path: Path, name: str) -> None:
+    (tmp_path / "old").touch()
+    (tmp_path / "link").symlink_to("old")
+    (tmp_path / "dangling").symlink_to("none")
+    with pytest.raises(click.ClickException, match=re.escape(str(tmp_path / name))):
+        download_export(Znode("", "/"), tmp_path / name)
