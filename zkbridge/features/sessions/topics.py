@@ -278,14 +278,14 @@ class SessionTopics:
         close_bytes = close_session_bytes(owned, self._chroot)
         is_lower_bound = bool(self._chroot or self._has_hidden_paths or self._tree.unreadable)
         refusal = None
-        if self._has_hidden_paths:
+        if close_bytes > self.max_close_bytes:  # First, because it also warns against closing the session elsewhere.
+            refusal = too_large_to_close(close_bytes, is_lower_bound=is_lower_bound)
+        elif self._has_hidden_paths:
             refusal = HIDDEN_PATHS_ERROR
         elif session == self._own_status.session:
             refusal = OWN_SESSION_ERROR
         elif protected_error := find_protected_error(owned, self._protected_paths):
             refusal = protected_error
-        elif close_bytes > self.max_close_bytes:
-            refusal = too_large_to_close(close_bytes, is_lower_bound=is_lower_bound)
         return ExpiryPreview(
             id=hex_id,
             exists=True,

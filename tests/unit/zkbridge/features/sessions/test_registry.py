@@ -327,6 +327,19 @@ def test_preview_refuses_only_the_owners_of_protected_znodes(monkeypatch: pytest
     ]
 
 
+def test_preview_warns_about_a_session_that_is_too_large_to_close_before_other_refusals(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    context = partial(Context, hidden=PathFilter(["/secret"]), protected=("/lock",))
+    monkeypatch.setattr(simulated_cluster, "Context", context)
+    cluster = SimulatedCluster().start_nodes(1)
+    for path in ("/lock", *(f"/{index}".ljust(4000, "x") for index in range(300))):
+        cluster.put(path, owner=cluster.sessions["atlas"])
+    refusal = expiry_preview(cluster, cluster.sessions["atlas"]).refusal
+    assert refusal is not None
+    assert refusal.code == "too-large"
+
+
 def test_own_session_is_listed_and_cannot_be_expired() -> None:
     cluster = SimulatedCluster().start_nodes(1)
     cluster.inputs.session.send(SessionStatus("live", cluster.now, 1, session=C, timeout_ms=6_000), cluster.now)
