@@ -431,6 +431,8 @@ class Site(ABC):
             "ZOOSCOPE_CONFIG": str(self.run_dir.web / CONFIG_FILE),
             "ZOOSCOPE_ORIGINS": self.address.origins,
         }
+        if ca_file := os.environ.get("SSL_CERT_FILE"):  # The helper has another working directory.
+            environment["SSL_CERT_FILE"] = os.path.abspath(ca_file)
         write = self.logs.open(name, cluster)
         last_lines = self._last_lines[name] = deque(maxlen=QUOTED_LINE_COUNT)
 

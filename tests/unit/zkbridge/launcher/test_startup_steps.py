@@ -56,3 +56,11 @@ async def test_step_fails_as_soon_as_its_process_has_exited(site: Serve) -> None
     site.supervisor.launch(Program("server-1", "server", command, site.run_dir.logs / "server-1.log"))
     with pytest.raises(StartupError, match="no heap"):
         await site.wait_for("server-1", is_never_ready)
+
+
+async def test_helper_finds_a_ca_file_with_a_relative_name(
+    site: Serve, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("SSL_CERT_FILE", "ca.pem")
+    assert site._build_helper("web", []).env["SSL_CERT_FILE"] == str(tmp_path.resolve() / "ca.pem")
