@@ -90,7 +90,7 @@ SELECT parent, name, czxid, ctime, session, znode_kind, snapshot.readable, last.
     czxid = 0 AND NOT snapshot.readable AND $since_ms > 0 AS is_undated,
     -- A gap can begin in the middle of a transaction that deletes and re-creates a znode.
     NOT is_undated AND (czxid > coalesce(last.old_zxid, -1) OR (czxid = old_zxid AND NOT last.existed)) AS is_new,
-    was_seen AND (is_new OR NOT is_present) AS is_deleted,
+    (last.existed OR (was_seen AND is_undated IS NOT true)) AND (is_new OR NOT is_present) AS is_deleted,
     greatest(last.version, 0) AS old_version,
     -- Otherwise, only a restore from a backup brings back a deleted znode or an overwritten value.
     is_present AND NOT is_new AND last.existed IS NOT true AND (is_undated OR (old_zxid < $zxid AND czxid > 0))

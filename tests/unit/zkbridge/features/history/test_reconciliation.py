@@ -239,3 +239,12 @@ def test_znode_whose_only_trace_in_a_gap_is_an_acl_change_is_deleted_before_its_
         reconcile(history, {"/a": make_znode(12)}, 20)
         rows = history.store.reader.read(ReadChanges("/", recursive=True, kind="deleted")).rows
         assert [row.name for row in rows] == ["b", "a"]
+
+
+def test_znode_that_becomes_private_after_its_only_trace_in_a_gap_is_not_deleted(tmp_path: Path) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        history.write("created", "/a", version=0)
+        history.flush()
+        history.store.writer.append([Row(7, 0, START_MS, "acl", "/a", "b", is_exact=False, readable=True)], 0)
+        reconcile(history, {"/a": make_znode(1), "/a/b": Znode(0, 0, is_unreadable=True)}, 20)
+        assert history.store.reader.read(ReadChanges("/", recursive=True, kind="deleted")).rows == []
