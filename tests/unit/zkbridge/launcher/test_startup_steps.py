@@ -63,4 +63,4 @@ async def test_helper_finds_a_ca_file_with_a_relative_name(
 ) -> None:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("SSL_CERT_FILE", "ca.pem")
-    assert site._build_helper("web", []).env["SSL_CERT_FILE"] == str(tmp_path.resolve() / "ca.pem")
+    assert site._build_helper("web", []).env["SSL_CERT_FILE"] == str(tmp_path / "ca.pem")
