@@ -7,21 +7,21 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import json
 import random
 import signal
 import time
 from collections.abc import Callable, Iterator
+from urllib.request import urlopen
 
 from kazoo.client import KazooClient
 
 from tests.long.soak.processes import InstrumentedStack
 from tests.long.soak.topic_client import TopicClient
 from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.proxy import Proxy
 from tests.support.timeouts import TIMEOUT_SECONDS
-
-# The session timeout of the bridge.
-SESSION_TIMEOUT_SECONDS = 6.0
 
 
 class FaultInjector:
@@ -127,13 +127,12 @@ class FaultInjector:
     async def partition_all(self, rng: random.Random) -> None:
         """Block all traffic between the bridge and all servers until the bridge's session has expired."""
         session = self._session()
-        started_at = time.monotonic()
         for proxy in self.proxies.values():
             proxy.requests.clear()
             proxy.replies.clear()
         try:
             await self._expect("fault: a full partition is noticed", lambda: not self.client.is_live())
-            await asyncio.sleep(started_at + SESSION_TIMEOUT_SECONDS + 2.5 - time.monotonic())
+            await asyncio.to_thread(wait_for, "the session expires", lambda: self._has_expired(session))
         finally:
             for proxy in self.proxies.values():
                 proxy.reset()
@@ -214,6 +213,15 @@ class FaultInjector:
     def _session(self) -> str:
         """Return the ID of the bridge's session, or '' if it has none."""
         return str(self.client.status().get("session", ""))
+
+    def _has_expired(self, session: str) -> bool:
+        """Ask the leader, because an election or a busy machine delays an expiry."""
+        if not (leader := self.ensemble.leader()):
+            return False
+        port = self.ensemble.plan.ports[int(leader) - 1].admin
+        with urlopen(f"http://127.0.0.1:{port}/commands/dump", timeout=TIMEOUT_SECONDS) as response:
+            sessions = json.load(response)["expiry_time_to_session_ids"].values()
+        return not any(int(session, 16) in ids for ids in sessions)
 
     def _connected_server(self) -> str:
         port = int(self.client.status()["server"].rpartition(":")[2])
