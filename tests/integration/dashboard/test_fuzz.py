@@ -47,6 +47,7 @@ UNLIKELY_TO_SUCCEED = {
     "GET /api/applications/table",
     "GET /api/incidents/{id}",
     "GET /api/incidents/{id}/export",
+    "GET /api/jobs/{id}/values",
     "POST /api/jobs/delete-filtered",
     "POST /api/jobs/move",
     "POST /api/jobs/restore",

@@ -156,6 +156,7 @@ async def test_every_feature_works_with_hostile_names(deployment: Deployment, re
         "at": [planted_ms],
         "topic": ["children?path=%2Fhuge", "changes"],
         "recursive": ["true"],
+        "row": [0],
     }
     urls = canary.list_urls(arguments)
     urls[canary.STREAM] = [f"{canary.STREAM}?path=/&recursive=true&after=0x1"]
@@ -164,7 +165,7 @@ async def test_every_feature_works_with_hostile_names(deployment: Deployment, re
     doctor = await asyncio.to_thread(run_doctor, "--zookeeper", deployment.stack.hosts, "--format", "json")
     outputs["doctor"] = doctor.stdout.encode()
 
-    assert failed <= {*FAILING_ENDPOINTS, "/api/jobs/{id}"}
+    assert failed <= {*FAILING_ENDPOINTS, "/api/jobs/{id}", "/api/jobs/{id}/values"}
     bounded = {source: body for source, body in outputs.items() if not source.startswith(EXACT_ENDPOINTS)}
     assert {source: len(body) for source, body in bounded.items() if len(body) > MAX_RESPONSE_BYTES} == {}
     huge_text = json.dumps(HUGE_NAME[:MAX_PATH_BYTES]).strip('"').encode()
