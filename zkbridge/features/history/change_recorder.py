@@ -548,7 +548,8 @@ class ChangeRecorder:
         is_following_watches = request.after and self._applied_zxid and self.is_current and not self._is_streaming
         if self._has_unsettled_rows or is_following_watches:
             ends.append((self._tree.zxid + 1, 0))
-        if self._pending_metadata is not None and self._state is RecordingState.COMPLETE:
+        # After a data loss, the leader's snapshot is older than the stored rows, which must stay readable.
+        if self._pending_metadata is not None and self._stored_end_zxid == 0:
             ends.append((self._pending_metadata.zxid + 1, 0))
         return msgspec.structs.replace(request, before=min(ends, default=None))
 

@@ -32,7 +32,7 @@ from zkbridge.model.hidden import PathFilter
 from zkbridge.model.transactions import AclState, Transaction, TransactionGap, Write
 from zkbridge.model.znode import TTL_OWNER, Znode, pack
 from zkbridge.protocol.base import ErrorInfo
-from zkbridge.protocol.editing import UNKNOWN_ACL, AclEntry
+from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, AclEntry
 from zkbridge.protocol.znodes import Change
 from zkbridge.storage.config import HistoryConfig
 from zkbridge.storage.directory import StorageError
@@ -560,4 +560,22 @@ async def test_concealed_deletion_is_found_although_the_parent_is_deleted_when_a
     rows = (await harness.recorder.queries.read(ReadChanges("/a/b/c"))).rows
     assert [row.kind for row in rows if row.kind != "gap"] == ["created", "deleted"]
     assert [znode.path for znode in past.znodes] == ["/", "/a"]
+    await harness.stop()
+
+
+async def test_rows_after_the_leaders_snapshot_wait_for_its_acls_also_during_another_gap(tmp_path: Path) -> None:
+    harness = Harness(tmp_path)
+    recorder = harness.recorder
+    await until(lambda: harness.is_complete() and recorder.reconciled.is_set())
+    harness.is_streaming = True
+    gap = TransactionGap(0, 1, custom_acls={"/a": AclState(OPEN_ACL, 1)})
+    recorder.on_transactions([gap, Transaction(2, 5.0, 7, (Write("created", "/b"),))], "", lambda acl: True)
+    recorder.flush()
+    harness.is_live = False  # This postpones the reconciliation, and with it the ACLs.
+    recorder._begin_gap()
+    query = ReadChanges("/", recursive=True, after=(1, 0))
+    assert "b" not in [row.name for row in (await recorder.queries.read(query)).rows]
+    harness.is_live = True
+    await until(lambda: harness.is_complete() and recorder._pending_metadata is None)
+    assert "b" in [row.name for row in (await recorder.queries.read(query)).rows]
     await harness.stop()
