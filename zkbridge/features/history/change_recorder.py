@@ -264,7 +264,7 @@ class ChangeRecorder:
         """
         for transaction in transactions:
             if isinstance(transaction, TransactionGap):
-                self._on_stream_gap(transaction, chroot)
+                self._on_stream_gap(transaction, chroot, can_read)
                 continue
             self._switch_to_stream()
             self._coverage.last_zxid = transaction.zxid
@@ -277,7 +277,9 @@ class ChangeRecorder:
                 self._buffer_row(row)
         self._switch_to_stream()  # The stream may have reconnected without anything to replay.
 
-    def _on_stream_gap(self, gap: TransactionGap, chroot: Path) -> None:
+    def _on_stream_gap(
+        self, gap: TransactionGap, chroot: Path, can_read: Callable[[tuple[AclEntry, ...]], bool]
+    ) -> None:
         self._resume_deadline = 0.0
         since_ms = int(self._clock())
         if gap.is_restore:
@@ -298,7 +300,9 @@ class ChangeRecorder:
         self._coverage = _StreamCoverage(after_zxid=gap.until_zxid, last_zxid=gap.until_zxid, since_ms=since_ms)
         self._gap_acls = {} if self._state is RecordingState.COMPLETE else dict(gap.custom_acls or {})
         if gap.custom_acls is not None:
-            self._pending_metadata = FillMetadata(gap.until_zxid, int(self._clock()), build_metadata(gap, chroot))
+            metadata = build_metadata(gap, chroot)
+            private = [path[len(chroot) :] or "/" for path, state in gap.custom_acls.items() if not can_read(state.acl)]
+            self._pending_metadata = FillMetadata(gap.until_zxid, int(self._clock()), metadata, private)
 
     def _record_gap_restrictions(
         self, transaction: Transaction, chroot: Path, can_read: Callable[[tuple[AclEntry, ...]], bool]
@@ -737,7 +741,9 @@ class ChangeRecorder:
                 self.flush()  # The later changes show which parts of the metadata cannot be trusted.
                 metadata = self._pending_metadata
                 self._pending_metadata = None
-                await self._process.request(metadata)
+                # The server has the last word, because the learner cannot evaluate every ACL.
+                private = [path for path in metadata.private if path not in self._tree or path in self._tree.unreadable]
+                await self._process.request(msgspec.structs.replace(metadata, private=private))
                 self.note_missing_acl((0, 0))
             # Report recovery only after reconciliation, because reconciliation can fill the disk again.
             if self._process.error is not None and not self._process.is_stalled:

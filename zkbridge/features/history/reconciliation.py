@@ -26,6 +26,7 @@ from zkbridge.features.history.change_tables import (
 )
 from zkbridge.features.history.messages import (
     GAP_NUMBER,
+    MIN_LATE_NUMBER,
     MIN_RECONCILED_NUMBER,
     AddCounters,
     FillMetadata,
@@ -47,6 +48,7 @@ _METADATA_COLUMNS = {
     "aversion": "INTEGER",
     "znode_kind": "VARCHAR",
     "ttl_ms": "BIGINT",
+    "is_private": "BOOLEAN",
 }
 
 _INSERT_SNAPSHOT = f"INSERT INTO snapshot {select_from_json(SNAPSHOT_COLUMNS)}"
@@ -258,6 +260,19 @@ WHERE kind <> 'deleted' AND (needs_acl OR '' IN (creation.acl, creation.znode_ki
     AND path_hash NOT IN (SELECT path_hash FROM changes WHERE zxid > $zxid AND kind = 'created')
 """
 
+# Records the restrictions that a private ancestor has concealed from the mirror. The stream reports the changes under
+# such a znode, and they must stay withheld if the ancestor is opened. A fuzzy snapshot can have a later ACL.
+_INSERT_CONCEALED_RESTRICTIONS = f"""
+INSERT INTO recent BY NAME SELECT {HASHES}, kind: 'acl', zxid: $zxid, time_ms: $time_ms,
+    number: {(MIN_LATE_NUMBER + GAP_NUMBER) // 2} + row_number() OVER (), is_exact: false, parent, name, readable: false
+FROM metadata ANTI JOIN (
+    SELECT parent, name FROM changes
+    WHERE path_hash IN (SELECT hash_path(path(parent, name)) FROM metadata WHERE is_private) GROUP BY parent, name
+    HAVING bool_or(zxid > $zxid AND kind IN ('created', 'acl')) OR arg_max(readable IS false, sort_key(zxid, number))
+        FILTER (zxid <= $zxid AND (readable IS NOT NULL OR kind = 'deleted'))
+) USING (parent, name) WHERE is_private
+"""
+
 
 class Reconciler:
     """Stage a snapshot, and record how it differs. ``invalidate`` is called before past rows change."""
@@ -389,8 +404,10 @@ class Reconciler:
 
         An ACL with version 0 has never changed, so it is stored in the row for the znode's creation.
         """
+        private = set(request.private)
         metadata = [
-            {"parent": parent_of(path), "name": name_of(path), **msgspec.structs.asdict(znode_metadata)}
+            {"parent": parent_of(path), "name": name_of(path), "is_private": path in private}
+            | msgspec.structs.asdict(znode_metadata)
             for path, znode_metadata in request.metadata.items()
         ]
         with translate_errors(), self._tables.rewrite_lock, self._tables.write_transaction():
@@ -419,4 +436,5 @@ class Reconciler:
                     version: aversion, parent, name, acl
                 FROM missing_metadata WHERE needs_acl AND aversion <> 0"""
             )
+            self._database.execute(_INSERT_CONCEALED_RESTRICTIONS, {"zxid": request.zxid, "time_ms": request.time_ms})
             self._database.execute("DROP TABLE missing_metadata; DROP TABLE metadata")

@@ -579,3 +579,22 @@ async def test_rows_after_the_leaders_snapshot_wait_for_its_acls_also_during_ano
     await until(lambda: harness.is_complete() and recorder._pending_metadata is None)
     assert "b" in [row.name for row in (await recorder.queries.read(query)).rows]
     await harness.stop()
+
+
+async def test_private_znode_that_the_mirror_never_saw_hides_its_children_after_its_deletion(tmp_path: Path) -> None:
+    harness = Harness(tmp_path)
+    recorder = harness.recorder
+    harness.is_streaming = True
+    private = AclState((AclEntry("digest", "bob:x", "r"),), 0)
+    # The mirror has /a, so Zooscope can read it, whatever the learner makes of its ACL.
+    gap = TransactionGap(0, 1, custom_acls=dict.fromkeys(("/a", "/outer", "/outer/inner"), private))
+    recorder.on_transactions([gap], "", lambda acl: acl == OPEN_ACL)
+    await until(lambda: harness.is_complete() and recorder._pending_metadata is None)
+    deleted = ("/outer/inner/name", "/outer/inner", "/a/child", "/a")
+    writes = (Write("acl", "/outer", 1, acl=OPEN_ACL), *(Write("deleted", path) for path in deleted))
+    transactions = [Transaction(zxid, 5.0, 7, (write,)) for zxid, write in enumerate(writes, 2)]
+    recorder.on_transactions(transactions, "", lambda acl: acl == OPEN_ACL)
+    harness.tree.apply({"/a": None}, 6)
+    page = await VisibleHistory(recorder.queries, harness.tree).read(ReadChanges("/", True, kind="deleted"))
+    assert [row.name for row in page.rows] == ["inner", "child", "a"]
+    await harness.stop()
