@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from tests.support.simulated_history import START_MS, SimulatedHistory
+from zkbridge.features.history import missing_acls
 from zkbridge.features.history.messages import (
     FillMetadata,
     ReadAccess,
@@ -248,3 +249,13 @@ def test_znode_that_becomes_private_after_its_only_trace_in_a_gap_is_not_deleted
         history.store.writer.append([Row(7, 0, START_MS, "acl", "/a", "b", is_exact=False, readable=True)], 0)
         reconcile(history, {"/a": make_znode(1), "/a/b": Znode(0, 0, is_unreadable=True)}, 20)
         assert history.store.reader.read(ReadChanges("/", recursive=True, kind="deleted")).rows == []
+
+
+def test_concealed_restriction_is_recorded_once_and_does_not_count_as_a_missing_acl(tmp_path: Path) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        metadata = {"/a/b": ZnodeMetadata('["private"]', 0, "", 0)}
+        for zxid in (1, 2):
+            history.store.reconciler.fill_metadata(FillMetadata(zxid, START_MS, metadata, ["/a/b"]))
+        rows = history.store.reader.read(ReadChanges("/a/b")).rows
+        assert [(row.zxid, row.kind, row.readable) for row in rows] == [(1, "acl", False)]
+        assert missing_acls.read_by_path(history.store.retention._database, ["/a/b"]) == []
