@@ -94,7 +94,7 @@ SELECT parent, name, czxid, ctime, session, znode_kind, snapshot.readable, last.
     NOT is_undated AND (czxid > coalesce(last.old_zxid, -1) OR (czxid = old_zxid AND NOT last.existed)) AS is_new,
     (last.existed OR (was_seen AND is_undated IS NOT true)) AND (is_new OR NOT is_present) AS is_deleted,
     greatest(last.version, 0) AS old_version,
-    -- Otherwise, only a restore from a backup brings back a deleted znode or an overwritten value.
+    -- Otherwise, only a backup can restore a deleted znode or an overwritten value.
     is_present AND NOT is_new AND last.existed IS NOT true AND (is_undated OR (old_zxid < $zxid AND czxid > 0))
         AS is_undeleted,
     coalesce(snapshot.readable AND snapshot.mzxid < exact_mzxid AND exact_mzxid < $zxid, false) AS is_reverted,
@@ -208,7 +208,7 @@ _SELECT_RECONCILED_ROWS = (
         since_ms: gap_start_ms, version, parent, name, readable, data, missing, size, is_exact: false
         FROM comparison WHERE is_present AND existed AND NOT is_new AND is_current
         AND mzxid <= old_zxid AND (is_reverted OR greatest(version, 0) <> old_version)""",
-    # Deleted znodes that the backup brought back, and new ones without a Stat.
+    # Deleted znodes that the backup restored, and new ones without a Stat.
     f"""SELECT kind: 'created', zxid: if(is_current AND readable, snapshot_zxid, gap_end_zxid),
         number: creation_number, time_ms: snapshot_ms, since_ms: gap_start_ms, is_exact: false,
         version: greatest(version, 0), session, znode_kind, parent, name, readable, data, missing, size, aversion

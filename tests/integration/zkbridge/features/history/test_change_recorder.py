@@ -123,7 +123,7 @@ async def test_rows_are_withheld_while_others_can_be_inserted_before_them(tmp_pa
 
 
 @pytest.mark.parametrize("is_accepted", [True, False], ids=["accepted", "caught up"])
-async def test_restore_while_stopped_skips_no_change_and_starts_anew_only_if_accepted(
+async def test_restore_while_stopped_skips_no_change_and_resets_the_history_only_if_accepted(
     tmp_path: Path, is_accepted: bool
 ) -> None:
     store = ChangeStore(tmp_path, 1 << 30, 30)
