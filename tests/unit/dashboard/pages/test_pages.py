@@ -280,6 +280,13 @@ async def test_security_headers_are_set(anonymous: Browser, operator: SignedInUs
         assert b"Traceback" not in response.content
 
 
+@pytest.fixture
+def built_front_end(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Serve the app's pages, because the unit tests must also pass without a build."""
+    monkeypatch.setattr(views, "load_assets", lambda *_: Assets())
+
+
+@pytest.mark.usefixtures("built_front_end")
 async def test_pages_with_forms_keep_their_origin_and_pages_with_tokens_send_no_referrer(
     operator: SignedInUser, hub: FakeHub
 ) -> None:
@@ -302,6 +309,7 @@ async def test_pages_with_forms_keep_their_origin_and_pages_with_tokens_send_no_
         assert (response.status_code, response["Referrer-Policy"]) == (200, "no-referrer")
 
 
+@pytest.mark.usefixtures("built_front_end")
 async def test_live_pages_are_not_translated(operator: SignedInUser) -> None:
     pages = [(await operator.browser.get(url)).content.decode() for url in ("/", "/znodes", "/phone")]
     for page in (*pages, (ROOT / "static/recording.html").read_text()):
@@ -375,6 +383,7 @@ async def test_menu_shows_lab_pages_only_with_a_lab(operator: SignedInUser, sett
         assert re.findall('<a href="/(lab|classroom|usage)"', menu) == expected
 
 
+@pytest.mark.usefixtures("built_front_end")
 async def test_page_switches_to_database_thread_once(viewer: SignedInUser, monkeypatch: pytest.MonkeyPatch) -> None:
     """Hundreds of users open a page at once, and a thread switch costs as much as a query."""
     thread_handler = SyncToAsync.thread_handler
@@ -385,7 +394,6 @@ async def test_page_switches_to_database_thread_once(viewer: SignedInUser, monke
         return thread_handler(wrapper, *arguments, **options)
 
     monkeypatch.setattr(SyncToAsync, "thread_handler", record_call)
-    monkeypatch.setattr(views, "load_assets", lambda *_: Assets())
     assert (await viewer.browser.get("/")).status_code == 200
     django_calls = {"sync_send", "close", "process_request", "process_view", "process_response"}
     assert [name for name in sync_calls if name not in django_calls] == ["load_session_access"]
