@@ -84,4 +84,4 @@ def run_doctor(ensemble: MeasuredEnsemble, options: str = "") -> None:
         assert result.returncode in (0, 1), result  # A busy machine can cause real problems.
         report = json.loads(result.stdout)
         assert "world-writable" in [advice["check"] for advice in report["advice"]]
-        assert "replica-divergence" in [passed["check"] for passed in report["passed"]]
+        assert "replica-divergence" in [passed["check"] for passed in report["passed"]], result.stdout
