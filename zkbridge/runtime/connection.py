@@ -261,12 +261,12 @@ class Connection:
             leader = next((member for member in self.get_members() if member.id == inferred_id), None)
         if leader is None:
             raise LearnerError("no-leader", "The leader is unknown, so Zooscope cannot stream transactions from it.")
-        spec = parse_config(self.mirror.config or "").specs.get(leader.id)
+        spec = parse_config(self._discovery.config or "").specs.get(leader.id)
         if spec is None:
             raise LearnerError(
                 "learner-unreachable",
                 "The leader's quorum port is unknown.",
-                f"Give Zooscope read access to {CONFIG_PATH}.",
+                f"Give Zooscope read access to {CONFIG_PATH}. If that znode is empty, restart the leader.",
             )
         return LeaderAddress(self._get_quorum_host(leader, spec), spec.quorum_port)
 

@@ -32,7 +32,7 @@ from zkbridge.zookeeper.four_letter_words import FourLetterWordError
 from zkbridge.zookeeper.poll_deadlines import get_slowdown
 from zkbridge.zookeeper.probe_session import ProbeSessionError, close_session, connect, open_session, sample_session
 from zkbridge.zookeeper.session import Session
-from zkbridge.zookeeper.srvr import SrvrReply, query_srvr
+from zkbridge.zookeeper.srvr import Mode, SrvrReply, query_srvr
 from zkbridge.zookeeper.timers import aligned_delay
 from zkbridge.zookeeper.tls import TlsContext
 
@@ -103,7 +103,7 @@ class Discovery:
         monotonic: Callable[[], float] = time.monotonic,
         on_probe_session: Callable[[], None] = lambda: None,
     ) -> None:
-        self._stored_config = config
+        self._read_config = config
         self._hosts = hosts
         self._session = session
         self._tree = tree
@@ -118,16 +118,23 @@ class Discovery:
         # The connect string entry that the session is connected to, and the IP address that this entry resolved to.
         self._session_address: tuple[Address, str] | None = None
         self._standalone_id = ""
-        self._is_standalone = False  # As last reported by the server of the session.
+        self._session_mode: Mode = ""  # As last reported by the server of the session.
+        self._ensemble_config: str | None = None  # The last configuration that was not empty.
         # A server counts as part of the shown installation if its zxid lies between the zxids that the bridge's session
         # sees before and after the sample. Samples are taken one at a time, because concurrent samples would widen
         # that range, and a foreign server's zxid would be more likely to fall within it by chance.
         self._sampling = asyncio.Lock()
 
     @property
+    def config(self) -> str | None:
+        """The configuration in force. A former member that runs standalone still stores that of its ensemble."""
+        config = self._stored_config()
+        return "" if config and self._session_mode == "standalone" else config
+
+    @property
     def members(self) -> tuple[Member, ...]:
         """The servers of the installation, with their addresses as far as they are known."""
-        config = self._config()
+        config = self.config
         if config is not None and self._session_address is not None and not parse_config(config).specs:
             # The server is standalone, so every other address is an alias or another installation. The server keeps its
             # ID when the session moves to an alias.
@@ -176,7 +183,7 @@ class Discovery:
 
     def step(self) -> list[asyncio.Task[None]]:
         """Start the identifications that are due, and return those in progress."""
-        config = self._config()
+        config = self.config
         if config != self._last_config or self._session.generation != self._last_generation:
             # A reconfiguration can reassign IDs, and a broken connection can mean that a proxy switched servers.
             self._last_config = config
@@ -250,12 +257,17 @@ class Discovery:
 
     def _note_session_mode(self, reply: SrvrReply | None) -> None:
         if reply is not None and reply.mode in _SESSION_GRANTING_MODES:
-            self._is_standalone = reply.mode == "standalone"
+            self._session_mode = reply.mode
 
-    def _config(self) -> str | None:
-        """Return the configuration in force. A former member that runs standalone still stores that of its ensemble."""
-        config = self._stored_config()
-        return "" if config and self._is_standalone else config
+    def _stored_config(self) -> str | None:
+        """Return the configuration that the session has read, or None if the members are unknown.
+
+        Without ``reconfigEnabled``, only followers rewrite the znode at startup (``Learner.syncWithLeader``). A leader
+        serves that of its snapshot, which is empty if the data came from a standalone server.
+        """
+        config = self._read_config()
+        self._ensemble_config = config or self._ensemble_config
+        return self._ensemble_config if self._session_mode not in ("", "standalone") else config
 
     async def _is_same_installation(self, connection: WireConnection, address: Address, ip: str) -> bool:
         is_verified = self._session_address == (address, ip) or ip in self._state(address).verified_ips
@@ -272,14 +284,14 @@ class Discovery:
         return self._states.setdefault(address, _AddressState())
 
     def _configured_members(self) -> tuple[Member, ...]:
-        return resolve_members(self._config(), self._hosts().servers, secure=self._tls is not None)
+        return resolve_members(self.config, self._hosts().servers, secure=self._tls is not None)
 
     def _reaches_foreign(self, address: Address) -> bool:
         return FOREIGN_SERVER in self._state(address).samples
 
     def _is_direct(self) -> bool:
         """Return whether the connect string lists every server's configured address, which makes probes unnecessary."""
-        return self._tls is None and lists_every_server(self._config() or "", self._hosts().servers)
+        return self._tls is None and lists_every_server(self.config or "", self._hosts().servers)
 
     def _suggests_other_installation(self, address: Address, reply: SrvrReply) -> bool:
         """Return whether a reply contradicts the assumption that all addresses lead to one ensemble."""
@@ -291,7 +303,7 @@ class Discovery:
         state = self._state(address)
         if state.task is not None and not state.task.done():
             return state.task
-        can_compare = self._config() is not None and self._session.connected and not self._session.read_only
+        can_compare = self.config is not None and self._session.connected and not self._session.read_only
         if not can_compare or self._monotonic() < state.retry_at or not self._is_due(address, state):
             return None
         state.task = asyncio.create_task(self._identify(address, state))
@@ -379,7 +391,7 @@ class Discovery:
         # A leader answers a sync without asking its followers, so a deposed one keeps reporting its old zxid until it
         # notices. Zxids of different epochs therefore prove nothing about a server that looks like one of ours.
         reply = self._state(address).last_reply
-        has_standalone = self._is_standalone or (reply is not None and reply.mode == "standalone")
+        has_standalone = self._session_mode == "standalone" or (reply is not None and reply.mode == "standalone")
         spans_epochs = sample.first_zxid >> 32 != zxid_before >> 32 and not has_standalone
         if not is_same and spans_epochs and await self._has_same_members_and_znodes(address, ip, credentials):
             raise ProbeSessionError("the servers disagree about the current epoch")
@@ -392,7 +404,7 @@ class Discovery:
         async with connect(*address, timeout_seconds, tls=self._tls, ip=ip) as connection:
             async with asyncio.timeout(timeout_seconds):
                 await open_session(connection, address[0], credentials)
-                has_same_members = await installation.has_same_members(connection, self._config() or "")
+                has_same_members = await installation.has_same_members(connection, self.config or "")
                 # In on-demand mode, there is no tree to compare with.
                 has_same_znodes = self._tree.get("/") is None or await installation.has_same_znodes(
                     connection, self._hosts(), self._tree

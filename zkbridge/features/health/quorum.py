@@ -89,7 +89,10 @@ EVEN_VOTERS = Check(
     remedy="Add a voter, or turn one into an observer.",
 )
 
-UNKNOWN_MEMBERS = "The servers are unknown. Zooscope needs a session and read access to `/zookeeper/config`."
+UNKNOWN_MEMBERS = (
+    "The servers are unknown. Zooscope needs a session and read access to `/zookeeper/config`. If that znode is empty, "
+    "restart the leader."
+)
 _ONLY_COPY_REMEDY = (
     "Stop each server that has not joined, and copy its `version-2` directories before anything else: joining "
     "overwrites its tree. Examine the copy with `zooscope datadir check`."

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import re
+import shutil
 from collections import deque
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import AsyncExitStack, ExitStack, asynccontextmanager
@@ -291,6 +292,47 @@ async def test_quorum_is_inferred_from_a_connection_to_an_observer(tmp_path: Pat
             )
             await view.until_headline("Quorum holds: state of 3 of 3 voters unknown")
             view.assert_never_shown("'down'", "of 3 up", "can lose none", "-unavailable:")
+
+
+async def test_leader_with_the_empty_configuration_of_its_standalone_past_is_not_shown_alone(
+    start: EnsembleFactory,
+) -> None:
+    """Without reconfigEnabled, a leader serves the /zookeeper/config of its snapshot. Only followers rewrite theirs."""
+    ensemble = start(3)
+    for server in "123":
+        ensemble.kill(server)
+        shutil.rmtree(ensemble.home(server) / "data/version-2")
+    settings = (ensemble.home("3") / "zoo.cfg").read_text()
+    ensemble.former_member = "3"
+    ensemble.launch("3")
+    ensemble.create("/app")
+    ensemble.kill("3")
+    ensemble.former_member = ""
+    (ensemble.home("3") / "zoo.cfg").write_text(settings)
+    for server in "32":
+        ensemble.launch(server)
+    ensemble.wait_until_serving()
+    ensemble.launch("1")
+    RunningEnsemble.wait_until_serving(ensemble)
+    *followers, leader = ensemble.ports
+    with connected(f"{HOST}:{leader}") as client:
+        assert client.get("/zookeeper/config")[0] == b""
+
+    async with watch(leader, *followers) as view:
+        await view.until("all servers are shown", lambda: view.roles == ["following", "following", "leading"])
+        view.assert_never_shown("1 of 1 up", "With 1 voter", "separate-installations:")
+
+    async with proxied(followers[0]) as proxy, watch(proxy.port, leader) as view:
+        await view.until("the members are known", lambda: set(view.servers) == {"1", "2", "3"})
+        proxy.targets = deque([1])  # Nothing listens on port 1.
+        proxy.reset()
+        await view.until(
+            "the session is on the leader",
+            lambda: is_live(view) and view.values["status"]["server"].endswith(str(leader)),
+        )
+        await view.until("the follower is out of reach", lambda: view.servers.get("1", {}).get("role") != "following")
+        assert set(view.servers) == {"1", "2", "3"}
+        view.assert_never_shown("1 of 1 up", "With 1 voter")
 
 
 async def test_former_member_is_standalone_despite_its_stored_configuration(start: EnsembleFactory) -> None:
