@@ -41,6 +41,7 @@ from zkbridge.zookeeper.auth import ClusterCredentials
 from zkbridge.zookeeper.learner import LeaderAddress, Learner, LearnerError
 from zkbridge.zookeeper.requests import GetConfigRequest
 from zkbridge.zookeeper.snapshots import STORED_FIELDS, StoredZnode
+from zkbridge.zookeeper.srvr import query_mode
 from zkbridge.zookeeper.tls import TlsContext
 
 MANIFEST_FILE = "backup.json"
@@ -418,11 +419,17 @@ async def _download_from(leader: LeaderAddress, tls: TlsContext | None, director
 
 
 async def _find_quorum_ports(cluster: Cluster, tls: TlsContext | None) -> tuple[list[LeaderAddress], int]:
-    """Return the voters' quorum ports and a committed zxid, from the first server that grants a session."""
+    """Return the voters' quorum ports and a committed zxid, from the first server that grants a session.
+
+    The leader is asked last. Without ``reconfigEnabled``, it serves the configuration in its snapshot, which can be
+    empty or that of another ensemble.
+    """
     credentials = ClusterCredentials(cluster)
     credentials.validate()
     lines = ["Cannot read the ensemble's configuration from a client port" + (" with TLS:" if tls else ":")]
-    for host, port in parse_connect_string(cluster.zookeeper).servers:
+    servers = parse_connect_string(cluster.zookeeper).servers
+    modes = dict(zip(servers, await asyncio.gather(*(query_mode(*server, tls) for server in servers)), strict=True))
+    for host, port in sorted(servers, key=lambda server: modes[server] == "leader"):
         try:
             async with (
                 probe_session.connect(host, port, SESSION_TIMEOUT_SECONDS, tls=tls) as connection,
@@ -437,6 +444,9 @@ async def _find_quorum_ports(cluster: Cluster, tls: TlsContext | None) -> tuple[
         if packed is None:
             raise BackupError("Cannot read /zookeeper/config. Supply credentials that its ACL and the servers accept.")
         config = parse_config(unpack(packed).data.decode(errors="replace"))
+        if not config.voters and modes[host, port] == "leader":
+            lines.append(f"  {format_address(host, port)}: this leader lists no servers, so name a follower too")
+            continue
         if not config.voters:
             raise BackupError(
                 f"{format_address(host, port)} is a standalone server, so it has no quorum port. {DATA_DIR_HINT}"

@@ -75,10 +75,10 @@ async def query_srvr(
     )
 
 
-async def query_mode(host: str, port: int) -> Mode:
+async def query_mode(host: str, port: int, tls: TlsContext | None = None) -> Mode:
     """Return the server's current mode, or '' if it does not answer."""
     try:
-        return (await query_srvr(host, port)).mode
+        return (await query_srvr(host, port, tls=tls)).mode
     except FourLetterWordError:
         return ""
 

@@ -223,14 +223,14 @@ def run_zookeeper_loader() -> Iterator[Callable[[Path], tuple[StartupOutcome, st
 
 
 @contextlib.contextmanager
-def launch_ensemble_from(directory: Path, data_dir: Path, size: int) -> Iterator[RunningEnsemble]:
+def launch_ensemble_from(directory: Path, data_dir: Path, size: int, **settings: str) -> Iterator[RunningEnsemble]:
     """Start ``size`` servers, each with its own copy of ``data_dir``. Do not wait until they are serving."""
     ensemble = RunningEnsemble(directory, size)
     ensemble.plan.write()
     try:
         for member in ensemble.plan.members:
             with (ensemble.home(member.id) / "zoo.cfg").open("a") as config:
-                config.writelines(f"{name}={value}\n" for name, value in SETTINGS.items())
+                config.writelines(f"{name}={value}\n" for name, value in (SETTINGS | settings).items())
             shutil.copytree(data_dir / "version-2", ensemble.home(member.id) / "data/version-2")
             ensemble.launch(member.id)
         yield ensemble

@@ -473,6 +473,28 @@ def test_backups_of_a_stopped_server_replace_each_other(make_ensemble: Factory, 
     assert {earlier, latest, create_backup()} == list_entries(output)
 
 
+def test_restored_ensemble_is_backed_up_although_its_leader_lists_the_original_servers(
+    make_ensemble: Factory, tmp_path: Path
+) -> None:
+    """Without reconfigEnabled, a leader serves the /zookeeper/config of its snapshot. Only followers rewrite theirs."""
+    original = make_ensemble(3, reconfigEnabled="false")
+    first = take_backup(original.hosts, tmp_path / "first")
+    with launch_ensemble_from(tmp_path / "restored", first, 3, reconfigEnabled="false") as restored:
+        restored.wait_until_serving()
+        leader = restored.hosts.split(",")[int(restored.leader()) - 1]
+        with connected(leader) as client:
+            assert f":{original.plan.ports[0].quorum}:".encode() in client.get("/zookeeper/config")[0]
+            client.create("/only-on-the-restored-servers")
+        second = take_backup(f"{leader},{restored.hosts}", tmp_path / "second")
+
+        restored.kill(restored.leader())  # The guide's remedy.
+        wait_for("there is a new leader", lambda: "leader" in map(restored.mode, "123"))
+        with connected(restored.hosts.split(",")[int(restored.leader()) - 1]) as client:
+            assert f":{restored.plan.ports[0].quorum}:".encode() in client.get("/zookeeper/config")[0]
+    (snapshot,) = list_files(second, "snapshot")
+    assert b"/only-on-the-restored-servers" in snapshot.read_bytes()
+
+
 def test_backup_of_a_busy_standalone_server_equals_a_replay_of_its_logs(make_ensemble: Factory, tmp_path: Path) -> None:
     logs, output = tmp_path / "logs", tmp_path / "backups"
     settings = SETTINGS | {"snapCount": "2000", "preAllocSize": "4096"}
