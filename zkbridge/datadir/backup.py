@@ -421,15 +421,15 @@ async def _download_from(leader: LeaderAddress, tls: TlsContext | None, director
 async def _find_quorum_ports(cluster: Cluster, tls: TlsContext | None) -> tuple[list[LeaderAddress], int]:
     """Return the voters' quorum ports and a committed zxid, from the first server that grants a session.
 
-    The leader is asked last. Without ``reconfigEnabled``, it serves the configuration in its snapshot, which can be
-    empty or that of another ensemble.
+    Followers are asked first. Without ``reconfigEnabled``, a leader serves the configuration in its snapshot, which
+    can be empty or that of another ensemble.
     """
     credentials = ClusterCredentials(cluster)
     credentials.validate()
     lines = ["Cannot read the ensemble's configuration from a client port" + (" with TLS:" if tls else ":")]
     servers = parse_connect_string(cluster.zookeeper).servers
     modes = dict(zip(servers, await asyncio.gather(*(query_mode(*server, tls) for server in servers)), strict=True))
-    for host, port in sorted(servers, key=lambda server: modes[server] == "leader"):
+    for host, port in sorted(servers, key=lambda server: modes[server] not in ("follower", "observer")):
         try:
             async with (
                 probe_session.connect(host, port, SESSION_TIMEOUT_SECONDS, tls=tls) as connection,
