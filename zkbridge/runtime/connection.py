@@ -266,7 +266,7 @@ class Connection:
             raise LearnerError(
                 "learner-unreachable",
                 "The leader's quorum port is unknown.",
-                f"Give Zooscope read access to {CONFIG_PATH}. If that znode is empty, restart the leader.",
+                f"Give Zooscope read access to {CONFIG_PATH}. If it is empty, list a follower in the connect string.",
             )
         return LeaderAddress(self._get_quorum_host(leader, spec), spec.quorum_port)
 

@@ -25,12 +25,21 @@ from zkbridge.model.connect_string import ConnectString
 from zkbridge.model.dynamic_config import parse_config
 from zkbridge.model.members import lists_every_server, resolve_members
 from zkbridge.model.observations import Member, format_address
+from zkbridge.model.znode import unpack
 from zkbridge.zookeeper import installation
 from zkbridge.zookeeper.auth import ClusterCredentials
 from zkbridge.zookeeper.connection import WireConnection
 from zkbridge.zookeeper.four_letter_words import FourLetterWordError
 from zkbridge.zookeeper.poll_deadlines import get_slowdown
-from zkbridge.zookeeper.probe_session import ProbeSessionError, close_session, connect, open_session, sample_session
+from zkbridge.zookeeper.probe_session import (
+    ProbeSessionError,
+    close_session,
+    connect,
+    open_session,
+    request,
+    sample_session,
+)
+from zkbridge.zookeeper.requests import GetConfigRequest
 from zkbridge.zookeeper.session import Session
 from zkbridge.zookeeper.srvr import Mode, SrvrReply, query_srvr
 from zkbridge.zookeeper.timers import aligned_delay
@@ -119,7 +128,8 @@ class Discovery:
         self._session_address: tuple[Address, str] | None = None
         self._standalone_id = ""
         self._session_mode: Mode = ""  # As last reported by the server of the session.
-        self._ensemble_config: str | None = None  # The last configuration that was not empty.
+        # Replaces a leader's empty configuration. It is from an earlier connection, or from another server.
+        self._fallback_config: str | None = None
         # A server counts as part of the shown installation if its zxid lies between the zxids that the bridge's session
         # sees before and after the sample. Samples are taken one at a time, because concurrent samples would widen
         # that range, and a foreign server's zxid would be more likely to fall within it by chance.
@@ -238,6 +248,10 @@ class Discovery:
         # agreed to replace the shown tree.
         if resumed or not self._session.min_zxid or await self._is_same_installation(connection, address, ip):
             self._session_address = (address, ip)
+            if resumed or self._session.min_zxid:
+                self._fallback_config = self._read_config() or self._fallback_config
+            else:
+                self._fallback_config, self._session_mode = None, ""
             # The probes follow the configuration, which may not lead them to this address.
             with contextlib.suppress(FourLetterWordError, TimeoutError):
                 async with asyncio.timeout(ADMISSION_SRVR_TIMEOUT_SECONDS):
@@ -266,8 +280,7 @@ class Discovery:
         serves that of its snapshot, which is empty if the data came from a standalone server.
         """
         config = self._read_config()
-        self._ensemble_config = config or self._ensemble_config
-        return self._ensemble_config if self._session_mode not in ("", "standalone") else config
+        return self._fallback_config if config == "" and self._session_mode not in ("", "standalone") else config
 
     async def _is_same_installation(self, connection: WireConnection, address: Address, ip: str) -> bool:
         is_verified = self._session_address == (address, ip) or ip in self._state(address).verified_ips
@@ -303,7 +316,7 @@ class Discovery:
         state = self._state(address)
         if state.task is not None and not state.task.done():
             return state.task
-        can_compare = self.config is not None and self._session.connected and not self._session.read_only
+        can_compare = self._read_config() is not None and self._session.connected and not self._session.read_only
         if not can_compare or self._monotonic() < state.retry_at or not self._is_due(address, state):
             return None
         state.task = asyncio.create_task(self._identify(address, state))
@@ -344,6 +357,20 @@ class Discovery:
             # The bridge's session reached the shown installation through this address. The address therefore leads to
             # both the shown installation and a foreign one.
             state.samples.append(MULTIPLE_SERVERS)
+        if self.config is None and address in self._hosts().servers and not self._reaches_foreign(address):
+            await self._read_fallback_config(address)
+
+    async def _read_fallback_config(self, address: Address) -> None:
+        timeout_seconds = IDENTIFY_TIMEOUT_SECONDS * get_slowdown(*address)
+        with contextlib.suppress(ProbeSessionError):
+            async with connect(*address, timeout_seconds, tls=self._tls) as connection:
+                async with asyncio.timeout(timeout_seconds):
+                    await open_session(connection, address[0], self._credentials)
+                    packed = await request(connection, GetConfigRequest())
+                await close_session(connection)
+            self._on_probe_session()
+            if packed is not None and (config := unpack(packed).data.decode(errors="replace")):
+                self._fallback_config = config
 
     async def _collect_samples(self, address: Address, state: _AddressState) -> list[int]:
         """Sample the address several times, or only once if the first sample confirms the previous result."""

@@ -118,9 +118,9 @@ def plan_change(config: DynamicConfig, request: Reconfigure) -> MembershipChange
     if not config.specs:
         raise InvalidChangeError(
             "unsupported",
-            "/zookeeper/config lists no servers. This server runs in standalone mode (standaloneEnabled), which does "
-            "not support reconfiguration.",
-            "Restart it with standaloneEnabled=false and a server.N=… line that includes the client port.",
+            "/zookeeper/config lists no servers. This server runs in standalone mode, or has reconfiguration disabled.",
+            "Restart it with reconfigEnabled=true, standaloneEnabled=false and a server.N=… line that includes the "
+            "client port.",
         )
     if request.version and request.version != config.version_hex:
         raise InvalidChangeError(

@@ -91,7 +91,7 @@ EVEN_VOTERS = Check(
 
 UNKNOWN_MEMBERS = (
     "The servers are unknown. Zooscope needs a session and read access to `/zookeeper/config`. If that znode is empty, "
-    "restart the leader."
+    "list a follower in the connect string."
 )
 _ONLY_COPY_REMEDY = (
     "Stop each server that has not joined, and copy its `version-2` directories before anything else: joining "

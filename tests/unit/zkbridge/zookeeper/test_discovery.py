@@ -10,6 +10,7 @@ import contextlib
 import struct
 from collections.abc import AsyncIterator
 from itertools import cycle
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 
@@ -185,6 +186,17 @@ async def test_foreign_standalone_server_is_distinguished_from_a_second_address_
         assert harness.discovery.foreign_addresses == ((HOST, harness.ports[1]),)
         assert [port for _, port in harness.discovery.usable_addresses] == [harness.ports[0], harness.ports[2]]
         assert list(harness.known_ports.values()) == harness.ports[:1]
+
+
+@pytest.mark.parametrize(("is_new_installation", "member_count"), [(False, 3), (True, 1)])
+async def test_earlier_members_replace_an_empty_configuration_only_on_the_same_installation(
+    is_new_installation: bool, member_count: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("zkbridge.zookeeper.discovery.query_srvr", AsyncMock(return_value=SrvrReply(mode="leader")))
+    async with connected(STATIC_CONFIG, Installation().server(1)) as harness:
+        await harness.discovery.check_admission(Mock(), (HOST, harness.ports[0]), HOST, resumed=not is_new_installation)
+        harness.config = ""
+        assert len(harness.discovery.members) == member_count
 
 
 @pytest.mark.parametrize("has_same_znodes", [True, False])

@@ -319,7 +319,8 @@ async def test_leader_with_the_empty_configuration_of_its_standalone_past_is_not
         assert client.get("/zookeeper/config")[0] == b""
 
     async with watch(leader, *followers) as view:
-        await view.until("all servers are shown", lambda: view.roles == ["following", "following", "leading"])
+        await view.until_headline("3 of 3 up: can lose 1")
+        assert set(view.servers) == {"1", "2", "3"}
         view.assert_never_shown("1 of 1 up", "With 1 voter", "separate-installations:")
 
     async with proxied(followers[0]) as proxy, watch(proxy.port, leader) as view:
@@ -333,6 +334,11 @@ async def test_leader_with_the_empty_configuration_of_its_standalone_past_is_not
         await view.until("the follower is out of reach", lambda: view.servers.get("1", {}).get("role") != "following")
         assert set(view.servers) == {"1", "2", "3"}
         view.assert_never_shown("1 of 1 up", "With 1 voter")
+
+    async with watch(leader, *followers) as view:
+        await view.until_headline("3 of 3 up: can lose 1")
+        ensemble.kill("1")
+        await view.until("the lost follower is a problem", lambda: "server-unavailable:1" in view.problems)
 
 
 async def test_former_member_is_standalone_despite_its_stored_configuration(start: EnsembleFactory) -> None:
