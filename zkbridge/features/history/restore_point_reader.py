@@ -45,18 +45,30 @@ subtree AS NOT MATERIALIZED (
 ), archived AS NOT MATERIALIZED (
     SELECT *, id: hash(path_hash, name), key: {_END_KEY}, written: {_KEY} FROM archive
     WHERE {IN_SUBTREE} AND end_zxid <= $horizon AND end_ms >= $since AND key < $before AND znode_kind <> 'ephemeral'
-), deletions AS (
-    SELECT deletion.*, created_key, created_ms
-    FROM (SELECT id, key, parent_hash, time_ms FROM complete WHERE kind = 'deleted') AS deletion ASOF LEFT JOIN (
-        SELECT id, created_key: key, created_ms: time_ms, is_ephemeral: {IS_EPHEMERAL} FROM subtree
-        WHERE kind = 'created'
-            AND path_hash >> 12 IN (SELECT DISTINCT path_hash >> 12 FROM complete WHERE kind = 'deleted')
-    ) AS creation ON deletion.id = creation.id AND key > created_key WHERE is_ephemeral IS NOT true
 )"""
+
+# As common tables, the deletions and versions of a full default history took 1.4 GB of temporary files.
+_CREATE_DELETIONS = f"""
+CREATE OR REPLACE TEMP TABLE deletions AS WITH {_COMMON_TABLES}
+SELECT {{columns}}
+FROM (SELECT id, key, parent_hash, time_ms FROM complete WHERE kind = 'deleted') AS deletion ASOF LEFT JOIN (
+    SELECT id, created_key: key, created_ms: time_ms, is_ephemeral: {IS_EPHEMERAL} FROM subtree
+    WHERE kind = 'created' AND path_hash >> 12 IN (SELECT DISTINCT path_hash >> 12 FROM complete WHERE kind = 'deleted')
+) AS creation ON deletion.id = creation.id AND key > created_key WHERE is_ephemeral IS NOT true
+"""
+
+_CREATE_VERSIONS = f"""
+CREATE OR REPLACE TEMP TABLE versions AS WITH {_COMMON_TABLES}
+SELECT deletions.id, key, created_key, written, digest, missing FROM deletions ASOF LEFT JOIN (
+    SELECT id, written: key, digest: md5_number(data), missing FROM subtree
+    WHERE kind IN ('created', 'data') AND id IN (SELECT id FROM deletions)
+) AS write ON deletions.id = write.id AND key > written
+UNION ALL SELECT id, key, created_key, written, md5_number(data), missing FROM archived WHERE is_deleted
+"""
 
 # `source` is the znode or parent whose changes may be routine. The baseline's rows are not changes.
 _SELECT_UNDOABLE = f"""
-WITH {_COMMON_TABLES}, removals AS MATERIALIZED (
+WITH {_COMMON_TABLES}, removals AS NOT MATERIALIZED (
     SELECT key, time_ms, source: if(time_ms - created_ms < {SHORT_LIFETIME_MS}, parent_hash, NULL) FROM (
         SELECT key, time_ms, created_ms, parent_hash FROM deletions
         UNION ALL SELECT key, end_ms, created_ms, parent_hash FROM archived WHERE is_deleted
@@ -88,13 +100,7 @@ FROM archived WHERE key IN (FROM selected) ORDER BY key DESC
 
 # Pairs each deleted value with the one that the recursive delete from $first on removed at the same path.
 _SELECT_DELETED_VALUES = f"""
-WITH {_COMMON_TABLES}, versions AS MATERIALIZED (
-    SELECT deletions.id, key, created_key, written, digest, missing FROM deletions ASOF LEFT JOIN (
-        SELECT id, written: key, digest: md5_number(data), missing FROM subtree
-        WHERE kind IN ('created', 'data') AND id IN (SELECT id FROM deletions)
-    ) AS write ON deletions.id = write.id AND key > written
-    UNION ALL SELECT id, key, created_key, written, md5_number(data), missing FROM archived WHERE is_deleted
-), pairs AS (
+WITH {_COMMON_TABLES}, pairs AS (
     SELECT lost.key, written: coalesce(lost.written, lost.key),
         equal: if(lost.missing = '' AND kept.missing = '' AND lost.digest IS NOT DISTINCT FROM kept.digest,
             kept.written, NULL)
@@ -142,7 +148,8 @@ def date_change(database: duckdb.DuckDBPyConnection, position: Position) -> tupl
 
 
 def read_undoable(database: duckdb.DuckDBPyConnection, request: ReadUndoable) -> UndoableChanges:
-    records, is_truncated = _fetch(database, _SELECT_UNDOABLE, request)
+    create_deletions = _CREATE_DELETIONS.replace("{columns}", "key, time_ms, created_ms, parent_hash")
+    records, is_truncated = _fetch(database, [create_deletions, _SELECT_UNDOABLE], request)
     changes = [
         UndoableChange(
             path, to_position(key), time_ms, kind, None if written is None else to_position(written), is_routine
@@ -153,7 +160,9 @@ def read_undoable(database: duckdb.DuckDBPyConnection, request: ReadUndoable) ->
 
 
 def read_deleted_values(database: duckdb.DuckDBPyConnection, request: ReadDeletedValues) -> DeletedValues:
-    records, is_truncated = _fetch(database, _SELECT_DELETED_VALUES, request, first=to_key(request.first))
+    create_deletions = _CREATE_DELETIONS.replace("{columns}", "deletion.id, key, created_key")
+    queries = [create_deletions, _CREATE_VERSIONS, _SELECT_DELETED_VALUES]
+    records, is_truncated = _fetch(database, queries, request, first=to_key(request.first))
     values = [
         DeletedValue(path, to_position(written), None if equal is None else to_position(equal))
         for path, written, equal in records
@@ -162,19 +171,22 @@ def read_deleted_values(database: duckdb.DuckDBPyConnection, request: ReadDelete
 
 
 def _fetch(
-    database: duckdb.DuckDBPyConnection, query: str, request: ReadUndoable | ReadDeletedValues, **values: int
+    database: duckdb.DuckDBPyConnection, queries: list[str], request: ReadUndoable | ReadDeletedValues, **values: int
 ) -> tuple[list[Any], bool]:
-    """Return a query's records, which begin with a path, and whether there are more."""
+    """Run the queries, and return the last one's records, which begin with a path, and whether there are more."""
     values |= {
         "horizon": query_int(database, "FROM pruned"),
         "start": query_int(database, SELECT_HISTORY_START),
         "since": request.since_ms,
         "before": to_key(request.before),
     }
-    query = query.replace("{coarse_filter}", build_coarse_filter(database, request.path))
+    coarse_filter = build_coarse_filter(database, request.path)
+    for query in queries:
+        used = {name: value for name, value in values.items() if f"${name}" in query}
+        database.execute(query.replace("{coarse_filter}", coarse_filter), bind_path(request.path) | used)
     records: list[Any] = []
     path_characters = 0
-    for record in iter(database.execute(query, bind_path(request.path) | values).fetchone, None):
+    for record in iter(database.fetchone, None):
         path_characters += len(record[0])
         if len(records) == MAX_RESULT_ROWS or path_characters > MAX_RESULT_PATH_CHARACTERS:
             return records, True
