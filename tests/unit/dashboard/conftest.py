@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import json
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -16,6 +18,21 @@ from tests.unit.dashboard.support import Browser, FakeHub, SignedInUser, configu
 def allow_changes(monkeypatch: pytest.MonkeyPatch) -> None:
     """Allow changes to the tree, as `make demo` does."""
     configure_cluster(monkeypatch, allow_changes=True)
+
+
+@pytest.fixture(scope="session")
+def minimal_build(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    directory = tmp_path_factory.mktemp("dist")
+    for page in ("main", "phone"):
+        manifest = {page: {"file": f"assets/{page}.js", "css": [f"assets/{page}.css"], "isEntry": True}}
+        (directory / f"{page}.json").write_text(json.dumps(manifest))
+    return directory
+
+
+@pytest.fixture(autouse=True)
+def use_minimal_build(settings: Any, minimal_build: Path) -> None:
+    """Give the same results whether or not the front end is built, as CONTRIBUTING.md promises."""
+    settings.STATIC_ROOT = minimal_build
 
 
 @pytest.fixture

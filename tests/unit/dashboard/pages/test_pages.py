@@ -27,7 +27,6 @@ from dashboard.accounts.models import ApiToken
 from dashboard.api import api, openapi_view
 from dashboard.audit.models import AuditEntry
 from dashboard.core import csrf
-from dashboard.core.assets import Assets
 from dashboard.core.static_files import StaticFiles
 from dashboard.pages import views
 from tests import ROOT
@@ -280,13 +279,6 @@ async def test_security_headers_are_set(anonymous: Browser, operator: SignedInUs
         assert b"Traceback" not in response.content
 
 
-@pytest.fixture
-def built_front_end(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Serve the app's pages, because the unit tests must also pass without a build."""
-    monkeypatch.setattr(views, "load_assets", lambda *_: Assets())
-
-
-@pytest.mark.usefixtures("built_front_end")
 async def test_pages_with_forms_keep_their_origin_and_pages_with_tokens_send_no_referrer(
     operator: SignedInUser, hub: FakeHub
 ) -> None:
@@ -309,7 +301,6 @@ async def test_pages_with_forms_keep_their_origin_and_pages_with_tokens_send_no_
         assert (response.status_code, response["Referrer-Policy"]) == (200, "no-referrer")
 
 
-@pytest.mark.usefixtures("built_front_end")
 async def test_live_pages_are_not_translated(operator: SignedInUser) -> None:
     pages = [(await operator.browser.get(url)).content.decode() for url in ("/", "/znodes", "/phone")]
     for page in (*pages, (ROOT / "static/recording.html").read_text()):
@@ -383,7 +374,6 @@ async def test_menu_shows_lab_pages_only_with_a_lab(operator: SignedInUser, sett
         assert re.findall('<a href="/(lab|classroom|usage)"', menu) == expected
 
 
-@pytest.mark.usefixtures("built_front_end")
 async def test_page_switches_to_database_thread_once(viewer: SignedInUser, monkeypatch: pytest.MonkeyPatch) -> None:
     """Hundreds of users open a page at once, and a thread switch costs as much as a query."""
     thread_handler = SyncToAsync.thread_handler
