@@ -44,6 +44,7 @@ AVAILABILITY_CHECKS = (ENSEMBLE_UNAVAILABLE, SERVER_UNAVAILABLE, DISCONNECTED, D
 # A harmless interruption is notified if its subject is flapping: (total of the unreported interruptions, window).
 FLAPPING_SECONDS = {ENSEMBLE_UNAVAILABLE: (12.0, 60.0), SERVER_UNAVAILABLE: (30.0, 150.0)}
 FREQUENT_RESTARTS = "frequent-restarts"
+DIGEST_MISMATCHES = "digest-mismatches"
 SESSION_EXPIRIES = "session-expiries"
 SESSION_EXPIRIES_WINDOW_SECONDS = 60
 
@@ -246,6 +247,8 @@ def _is_flapping(truth: Truth, problem: Problem, causes: list[Period], at: float
 def _is_justified(truth: Truth, sent: Notification) -> bool:
     problem = sent.problem
     causes = _find_causes(truth, problem)
+    if problem.check == DIGEST_MISMATCHES:
+        return truth.identify(problem.subject) in truth.record.mismatched_servers
     if problem.severity == "critical":
         if problem.check not in (ENSEMBLE_UNAVAILABLE, DATA_LOSS):
             return False

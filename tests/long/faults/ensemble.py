@@ -223,6 +223,10 @@ class Ensemble:
         current = [term for server, log in logs.items() for term in read_terms(server, log, time.time())]
         return [term for term in self._past_terms + current if term.period.seconds > 0]
 
+    def find_mismatched_servers(self) -> set[str]:
+        """Return the running servers that have logged a digest mismatch since their start."""
+        return {server for server, (_, log) in self._processes.items() if b"First digest mismatch" in log.read_bytes()}
+
     def pause(self, servers: Iterable[str]) -> None:
         for server in servers:
             self._processes[server][0].send_signal(signal.SIGSTOP)

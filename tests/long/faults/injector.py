@@ -14,7 +14,13 @@ from pathlib import Path
 
 import msgspec
 
-from tests.long.faults.checks import AVAILABILITY_CHECKS, DATA_LOSS, find_disagreements, find_violations
+from tests.long.faults.checks import (
+    AVAILABILITY_CHECKS,
+    DATA_LOSS,
+    DIGEST_MISMATCHES,
+    find_disagreements,
+    find_violations,
+)
 from tests.long.faults.ensemble import DIRECT_HOST, Ensemble, becomes_true
 from tests.long.faults.prober import PROBE_PATH, Connection, Prober
 from tests.long.faults.record import SERVERS, Comparison, Fault, Injection, Period, Record, State, Timeout, View
@@ -97,7 +103,11 @@ class Injector:
     def _page_shows_recovery(self) -> bool:
         page = self._zooscope.read_page()
         checks = {problem.check for problem in page.problems}
-        return page.status in ("healthy", "warning") and checks.isdisjoint(AVAILABILITY_CHECKS)
+        self._record.mismatched_servers |= self._ensemble.find_mismatched_servers()
+        critical = {problem[:2] for problem in page.problems if problem.severity == "critical"}
+        mismatches = {(DIGEST_MISMATCHES, server) for server in self._record.mismatched_servers}
+        is_explained = page.status == "critical" and bool(critical) and critical <= mismatches
+        return (page.status in ("healthy", "warning") or is_explained) and checks.isdisjoint(AVAILABILITY_CHECKS)
 
     def _webhook_knows_of_recovery(self) -> bool:
         started_at = self._record.injections[-1].period.start if self._record.injections else 0

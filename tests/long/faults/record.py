@@ -144,6 +144,7 @@ class Record(Struct):
 
     Attributes:
         addresses: Maps the addresses in Zooscope's connect string to server IDs.
+        mismatched_servers: The servers that logged a digest mismatch. Kills can leave 3.8.0 with a damaged log.
         commits: When the probing client's writes were acknowledged.
         page: Each change of the ``health`` topic.
         error: Why the run ended early.
@@ -159,6 +160,7 @@ class Record(Struct):
     injections: list[Injection] = []
     states: list[State] = []
     terms: list[Term] = []
+    mismatched_servers: set[str] = set()
     commits: list[float] = []
     # Zooscope's reports
     events: list[Event] = []
