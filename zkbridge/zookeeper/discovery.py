@@ -170,8 +170,8 @@ class Discovery:
     @property
     def silent_addresses(self) -> tuple[Address, ...]:
         """The addresses in the connect string whose servers are unknown because they have granted no session."""
-        known = {(member.host, member.port) for member in self.members if member.address_certainty == "known"}
-        states = {address: self._state(address) for address in self._hosts().servers if address not in known}
+        located = {(member.host, member.port) for member in self.members if member.address_certainty == "known"}
+        states = {address: self._state(address) for address in self._hosts().servers if address not in located}
         return tuple(address for address, state in states.items() if state.backoff.has_failed and not state.samples)
 
     @property
