@@ -16,6 +16,7 @@ from __future__ import annotations
 
 from collections import Counter, deque
 from collections.abc import Container, Iterable, Mapping, Sequence
+from itertools import pairwise
 from typing import NamedTuple
 
 import msgspec
@@ -387,13 +388,19 @@ def infer_gap_entries(gap: ChangeEntry, differences: Sequence[Difference]) -> li
 
 def _infer_entries(difference: Difference, now: Ms, *, include_children: bool = False) -> list[ChangeEntry]:
     """Return entries for a difference that triggered no event, such as a change to an ACL or an unreadable znode."""
+    path, old, new = difference.path, difference.old, difference.new
+    # Older servers reveal the czxid of an unreadable znode. Opening a replacement must not lift the old restriction.
+    if old is not None and new is not None and new.is_unreadable and 0 < old.czxid < new.czxid:
+        restricted = msgspec.structs.replace(old, is_unreadable=True)
+        steps = pairwise((old, restricted, None, new))
+        return [entry for step in steps for entry in _infer_entries(Difference(path, *step), now)]
     entry = _entry_for_difference(difference, now, include_children=include_children)
     if entry is None:
         return []
     entry.has_event = False
-    entry.is_inferred = difference.old is None  # The znode may have existed for a long time.
-    if entry.kind == "created" and difference.old is not None:
-        return [*_infer_entries(Difference(difference.path, difference.old, None), now), entry]
+    entry.is_inferred = old is None  # The znode may have existed for a long time.
+    if entry.kind == "created" and old is not None:
+        return [*_infer_entries(Difference(path, old, None), now), entry]
     return [entry]
 
 

@@ -396,8 +396,9 @@ class ChangeRecorder:
                 self._values.note_deleted(change.path)
             if change.kind in ("children", "gap") or self._coverage.includes(zxid, is_streaming):
                 continue
-            # A later znode at the same path says nothing about this one.
-            znode = self._mirror.get_complete(change.path) if index > last_deletions.get(change.path, -1) else None
+            # A later znode at the same path says nothing about this one, except for an ACL inferred from it.
+            is_described = change.kind == "acl" or index > last_deletions.get(change.path, -1)
+            znode = self._mirror.get_complete(change.path) if is_described else None
             if _is_finding(change):
                 row = build_change_row(change, 0, znode, self._hidden)
                 self._add_finding(row, zxid if is_found_creation and row.readable else 0)

@@ -272,6 +272,20 @@ def test_changes_that_an_acl_conceals_around_an_event_are_inferred(
     assert [(kind, zxid) for kind, _, zxid, is_found in entries if is_found] == inferred
 
 
+@pytest.mark.parametrize(
+    ("old", "kinds"),
+    [
+        (Znode(2, 2), ["acl", "deleted", "created"]),
+        (Znode(2, 2, is_unreadable=True), ["deleted", "created"]),
+        (Znode(8, 8), ["acl"]),
+        (Znode(is_unreadable=True), ["data"]),
+    ],
+    ids=["was readable", "was unreadable", "same znode", "czxid was withheld"],
+)
+def test_unreadable_znode_with_a_new_czxid_is_a_replacement(old: Znode, kinds: list[str]) -> None:
+    assert [kind for kind, *_ in log_batch({"/q": old}, {"/q": Znode(8, 8, is_unreadable=True)})] == kinds
+
+
 def test_acl_of_a_later_znode_is_not_logged_for_its_predecessor() -> None:
     tree = Tree()
     tree.apply({"/": Znode(), "/q": Znode(2, 2)})
