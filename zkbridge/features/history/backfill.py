@@ -85,7 +85,8 @@ class RevealedValues:
             if row.missing == "was-unreadable" and _has_value_of(znode, row):
                 updated.append(self._charge(row, znode))
             elif znode.mzxid > row.zxid and was_missed(znode.mzxid):
-                if not is_same_znode:
+                # Its children have been recorded by now, and a later deletion of their parent would disown them.
+                if not is_same_znode and not self._tree.count_children(join(row.parent, row.name)):
                     added += _build_replacement(row, znode)
                 time_ms = max(row.time_ms, znode.mtime)
                 write = Row(znode.mzxid, 0, time_ms, "data", row.parent, row.name, version=znode.version)

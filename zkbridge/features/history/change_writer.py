@@ -65,13 +65,13 @@ _FILL_COLUMNS = {name: ROW_COLUMNS[name] for name in ("zxid", "number", "parent"
 
 _ACL_COLUMNS = {"path": "VARCHAR"} | {name: ROW_COLUMNS[name] for name in ("zxid", "number", "aversion", "acl")}
 
-# For each existing znode that matches {paths}: the zxid of its creation, its ACL version, and whether it is readable.
+# For each existing znode that matches {paths}: the zxid of its last write, its ACL version, and its readability.
 _SELECT_EXISTING_ZNODES = f"""
-SELECT path(parent, name), max(zxid) FILTER (kind = 'created') AS czxid,
+SELECT path(parent, name), max(zxid) FILTER (kind IN ('created', 'data')),
     arg_max({ACL_VERSION}, sort_key(zxid, number)) FILTER (kind IN ('created', 'acl')),
     coalesce(arg_max(readable, sort_key(zxid, number)) FILTER (readable IS NOT NULL), true)
 FROM changes WHERE kind <> 'gap' AND {{paths}} GROUP BY parent, name
-HAVING czxid IS NOT NULL AND arg_max(kind, sort_key(zxid, number)) FILTER (kind <> 'acl') <> 'deleted'
+HAVING bool_or(kind = 'created') AND arg_max(kind, sort_key(zxid, number)) FILTER (kind <> 'acl') <> 'deleted'
 """
 
 _SELECT_CONTAINERS_AND_TTLS = f"""
@@ -158,12 +158,12 @@ class ChangeWriter:
         existing = {path: state for path, *state in records}
         kept = []
         for row in rows:
-            czxid, aversion, is_readable = existing.pop(join(row.parent, row.name), (-1, -1, False))
-            if row.number not in czxids or czxid < 0:
+            write_zxid, aversion, is_readable = existing.pop(join(row.parent, row.name), (-1, -1, False))
+            if row.number not in czxids or write_zxid < 0:
                 kept.append(row)
                 continue
             change = Row(row.zxid, row.number, row.time_ms, "acl", row.parent, row.name, is_exact=False)
-            if czxid < czxids[row.number]:
+            if write_zxid < czxids[row.number]:
                 kept += [msgspec.structs.replace(change, kind="deleted", number=row.number - 1), row]
             elif not is_readable or aversion != row.aversion:
                 kept.append(msgspec.structs.replace(change, readable=True, aversion=row.aversion))

@@ -6,6 +6,7 @@ The tests check which values are stored, and which reason is recorded for each v
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import closing
 from pathlib import Path
 
 import msgspec
@@ -13,7 +14,7 @@ import msgspec
 from tests.unit.zkbridge.features.history.support import NOW, open_store
 from zkbridge.features.history.backfill import BASELINE_RATIO, RevealedValues, fetch_values
 from zkbridge.features.history.change_store import ChangeStore
-from zkbridge.features.history.messages import ReadChanges, Reconcile, SnapshotChunk
+from zkbridge.features.history.messages import ReadChanges, Reconcile, Row, SnapshotChunk
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.znode import Znode, pack
@@ -124,6 +125,20 @@ async def test_unreadable_value_is_fetched_only_for_the_same_write_and_within_th
     replacement = [("recreated", kind, 8) for kind in ("deleted", "created", "data")]
     assert [(row.name, row.kind, row.zxid) for row in added] == [*replacement, ("written", "data", 9)]
     store.close()
+
+
+def test_replacement_that_has_children_is_recorded_once_and_as_a_write(tmp_path: Path) -> None:
+    with closing(open_store(tmp_path)) as store:
+        FakeServer({"/vault": 5}).reconcile(store, unreadable=["/vault"])
+        tree = Tree()
+        tree.apply({"/": Znode(), "/vault": Znode(8, 8), "/vault/key": Znode(9, 9)}, 9)
+        _, added = RevealedValues(tree, NO_FILTER, 10_000).find(
+            store.writer.read_last_writes(["/vault"]).rows, lambda zxid: True
+        )
+        assert [row.kind for row in added] == ["data"]
+        store.writer.append(added, NOW)
+        found_again = Row(20, 1, NOW, "created", "/", "vault", is_exact=False, readable=True)
+        assert [row.kind for row in store.writer.omit_known_creations([found_again], {1: 8})] == ["acl"]
 
 
 async def test_revealed_value_that_does_not_fit_is_retried_with_the_next_budget(tmp_path: Path) -> None:
