@@ -390,7 +390,8 @@ class ChangeRecorder:
         for index, change in enumerate(changes):
             zxid = parse_hex(change.zxid)
             is_found_creation = change.kind == "created" and _is_finding(change)
-            if is_found_creation:
+            # The mirror drops the late events of a descendant once a read has shown that its ancestor is gone.
+            if is_found_creation or (change.kind == "deleted" and _is_finding(change)):
                 self._values.note_revealed(change.path)
             elif change.kind == "deleted":
                 self._values.note_deleted(change.path)

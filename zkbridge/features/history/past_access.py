@@ -210,6 +210,10 @@ def _decide(key: int, at: int, lifetime: _Lifetime, own: Sequence[_Period], abov
     final = [period for period in (*own, *above) if not period.is_lifted and period.first <= key < period.end]
     # Without the learner, the deletions under an unreadable znode are not recorded. Its own deletion implies them.
     is_deleted = any(period.end <= at for period in final)
+    # Nor does it inherit its predecessor's descendants. Once it is readable, a listing shows which of them are gone.
+    is_deleted |= any(
+        key < period.first and period.start <= at and (at < period.end or not period.is_lifted) for period in above
+    )
     unlisting = _find_period(above, key)
     return PastAccess(
         shows_name=not is_deleted and _was_listable(above, lifetime.created, lifetime.deleted),

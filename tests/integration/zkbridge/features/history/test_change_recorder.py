@@ -563,6 +563,20 @@ async def test_concealed_deletion_is_found_although_the_parent_is_deleted_when_a
     await harness.stop()
 
 
+async def test_child_whose_event_is_dropped_ends_with_a_parent_that_was_deleted_without_an_event(
+    tmp_path: Path,
+) -> None:
+    harness = Harness(tmp_path)
+    await until(lambda: harness.is_complete() and harness.recorder._values._unreadable_cursor is None)
+    harness.create("/a/child", 2, b"")
+    harness.tree.apply({"/a": None}, 5)
+    harness.recorder.on_changes([Change(1, 5.0, "deleted", "/a", "0x5", is_zxid_exact=False, has_event=False)])
+    await harness.recorder._values._mark_revealed_page()
+    past = await harness.recorder.queries.read_subtree(ReadSubtree("/", (8, 0)))
+    assert [znode.path for znode in past.znodes] == ["/"]
+    await harness.stop()
+
+
 async def test_rows_after_the_leaders_snapshot_wait_for_its_acls_also_during_another_gap(tmp_path: Path) -> None:
     harness = Harness(tmp_path)
     recorder = harness.recorder

@@ -148,6 +148,27 @@ async def test_unobserved_descendants_end_with_their_ancestor_even_after_retenti
 
 
 @pytest.mark.parametrize(
+    "successor",
+    [
+        [row(22, "created", "/vault", readable=False)],
+        [row(22, "created", "/vault", readable=True), row(23, "acl", "/vault", readable=False)],
+        [row(22, "created", "/vault")],
+        [row(22, "created", "/vault", readable=False), row(23, "deleted", "/vault"), row(24, "created", "/vault")],
+    ],
+    ids=["private", "private later", "not recorded as private yet", "replaced again"],
+)
+async def test_private_successor_does_not_inherit_a_child_whose_deletion_was_missed(
+    store: ChangeStore, successor: list[Row]
+) -> None:
+    history = History(store, [*CREATED, row(21, "deleted", "/vault"), *successor], UNREADABLE)
+    assert await history.read_values(21) == {"/vault": b"top", "/vault/key": b"old-value"}
+    assert list(await history.read_values(99, is_admin=True)) == ["/vault"]
+    assert not (await history.visible.read_directory(messages.ReadDirectory("/vault/key", NOW + 30))).znodes
+    changes = await history.commands.read(ReadHistory("/vault/key"))
+    assert [change.data for change in changes.changes] == [b"old-value"]
+
+
+@pytest.mark.parametrize(
     "later",
     [
         [row(14, "acl", "/vault", readable=False)],
