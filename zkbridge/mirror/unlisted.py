@@ -129,8 +129,12 @@ class UnlistedNames:
         """
         reported = {difference.path for difference in differences}
         logged = {entry.path for entry in entries}
+        # Events under a path that is known to be deleted belong to a successor that was created without an event.
+        deleted: set[Path] = set()
 
         def is_listable(path: Path) -> bool:
+            if not deleted.isdisjoint(ancestors(path)) and path not in self._tree:
+                return False
             unlistable = self._visibility.unlistable_ancestor(path)
             return (unlistable is None or unlistable in self._replacements) and all(
                 ancestor in self._tree or ancestor in reported or ancestor in logged or pending.has_event(ancestor)
@@ -144,6 +148,10 @@ class UnlistedNames:
                 listable.append(entry)
             if entry.kind == "deleted":
                 self._replacements.discard(entry.path)
+            if entry.kind == "deleted" and entry.has_event:
+                deleted.add(entry.path)
+            elif entry.kind == "created":
+                deleted.discard(entry.path)
         self._replacements = set(filter(pending.has_create_or_delete, self._replacements))
         return listable
 

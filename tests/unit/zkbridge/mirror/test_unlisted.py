@@ -8,7 +8,7 @@ from __future__ import annotations
 import pytest
 
 from tests.unit.zkbridge.mirror.support import PRIVATE_ACL, apply
-from zkbridge.mirror.change_log import ChangeEntry
+from zkbridge.mirror.change_log import ChangeEntry, ChangeKind
 from zkbridge.mirror.reconcile import EventQueue
 from zkbridge.mirror.tree import Tree
 from zkbridge.mirror.unlisted import Acl, UnlistedNames
@@ -91,3 +91,14 @@ def test_events_with_an_unknown_ancestor_are_dropped(harness: Harness) -> None:
         "/brief",
         "/brief/child",
     ]
+
+
+def test_events_under_an_unseen_successor_are_dropped(harness: Harness) -> None:
+    steps: list[tuple[ChangeKind, str]] = [
+        ("deleted", "/brief"),
+        ("created", "/brief/secret"),
+        ("created", "/brief"),
+        ("created", "/brief/child"),
+    ]
+    entries = harness.names.filter_entries([ChangeEntry(*step, 0) for step in steps], [], EventQueue())
+    assert [entry.path for entry in entries] == ["/brief", "/brief", "/brief/child"]
