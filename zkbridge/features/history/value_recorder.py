@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from itertools import chain, islice
 from typing import Protocol
 
@@ -148,10 +148,6 @@ class ValueRecorder:
         if not self._recording.is_current:
             return False
         generation, settled_zxid = self._tree.generation, self._tree.zxid
-
-        def was_missed(zxid: int) -> bool:
-            return zxid <= settled_zxid and not self._recording.is_from_stream(zxid)
-
         paths = list(islice(self._revealed_paths, MAX_PAGE_PATHS))
         self._revealed_paths.difference_update(paths)
         self._paths_in_progress = set(paths)
@@ -160,11 +156,11 @@ class ValueRecorder:
             await self._recording.wait_until_settled()
             self._recording.flush()
             # Nor may the deletions of the znodes that are absent now, although they have been received.
-            absent = await self._list_absent_descendants(paths, was_missed)
+            absent = await self._list_absent_descendants(paths)
             await self._recording.wait_until_settled()
             self._recording.flush()
             if absent:
-                absent &= await self._list_absent_descendants(paths, was_missed)
+                absent &= await self._list_absent_descendants(paths)
         finally:
             self._paths_in_progress = set()
         request = messages.ReadUnreadableWrites(cursor) if cursor and not paths else messages.ReadLastWrites(paths)
@@ -174,13 +170,16 @@ class ValueRecorder:
             return False
         if not paths and self._unreadable_cursor == cursor:
             self._unreadable_cursor = (page.rows[-1].zxid, page.rows[-1].number) if page.rows else None
-        updated, added = self._revealed.find(page.rows, was_missed)
+        updated, added = self._revealed.find(page.rows, lambda zxid: self._was_missed(zxid, settled_zxid))
         self._recording.add_findings([*self._build_missed_deletions(absent), *added])
         if updated:
             await self._process.request(FillValues(updated))
         return len(self._revealed_paths) >= MAX_PAGE_PATHS or self._unreadable_cursor is not None
 
-    async def _list_absent_descendants(self, roots: list[Path], was_missed: Callable[[int], bool]) -> set[Path]:
+    def _was_missed(self, zxid: int, settled_zxid: int) -> bool:
+        return zxid <= settled_zxid and not self._recording.is_from_stream(zxid)
+
+    async def _list_absent_descendants(self, roots: list[Path]) -> set[Path]:
         """Return the descendants that only the history has. No event reported their deletion."""
         absent: set[Path] = set()
         visited = set(roots)
@@ -191,7 +190,7 @@ class ValueRecorder:
             while isinstance(page := await self._process.request(ReadChildWrites(parents, after)), ChangePage):
                 for row in page.rows:
                     path = join(row.parent, row.name)
-                    if path not in self._tree and was_missed(row.zxid):
+                    if path not in self._tree and self._was_missed(row.zxid, self._tree.zxid):
                         absent.add(path)
                     if path not in visited and self._is_listed(path):
                         visited.add(path)

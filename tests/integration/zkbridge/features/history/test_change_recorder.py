@@ -564,13 +564,18 @@ async def test_concealed_deletion_is_found_although_the_parent_is_deleted_when_a
 
 
 async def test_child_whose_event_is_dropped_ends_with_a_parent_that_was_deleted_without_an_event(
-    tmp_path: Path,
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     harness = Harness(tmp_path)
     await until(lambda: harness.is_complete() and harness.recorder._values._unreadable_cursor is None)
-    harness.create("/a/child", 2, b"")
-    harness.tree.apply({"/a": None}, 5)
-    harness.recorder.on_changes([Change(1, 5.0, "deleted", "/a", "0x5", is_zxid_exact=False, has_event=False)])
+    harness.tree.apply({"/a": None})
+    deletion = Change(1, 5.0, "deleted", "/a", "0x5", is_zxid_exact=False, has_event=False)
+    harness.recorder.on_changes([deletion, Change(2, 5.0, "created", "/a/child", "0x2")])
+
+    async def apply_queued_events() -> None:
+        harness.tree.apply({}, 5)
+
+    monkeypatch.setattr(harness, "wait_until_applied", apply_queued_events)
     await harness.recorder._values._mark_revealed_page()
     past = await harness.recorder.queries.read_subtree(ReadSubtree("/", (8, 0)))
     assert [znode.path for znode in past.znodes] == ["/"]
