@@ -169,6 +169,22 @@ WITH RECURSIVE concealed AS (
 SELECT row_index, deleted_zxid: bound.zxid, deleted_ms: bound.time_ms FROM bounded WHERE row_index IS NOT NULL
 """
 
+# A replacement that an ACL concealed is recorded when it is noticed. Descendants that are older than that row would
+# seem to have ended with the predecessor, so they and their own descendants are recorded when they are noticed too.
+_POSTPONE_CONCEALED_CREATIONS = """
+UPDATE comparison SET is_new = false, is_undeleted = true WHERE is_new AND row_index IN (
+    WITH RECURSIVE older AS (
+        SELECT path: path(parent, name), row_index: NULL::BIGINT, bound: max(zxid)
+        FROM changes JOIN comparison USING (parent, name)
+        WHERE kind = 'deleted' AND NOT is_exact AND zxid <= $watermark AND zxid > czxid AND is_present AND NOT is_new
+        GROUP BY ALL
+        UNION ALL
+        SELECT path(parent, name), comparison.row_index, if(is_new, $zxid + 1, bound)
+        FROM comparison JOIN older ON parent = older.path WHERE name <> '' AND is_present AND czxid < bound
+    ) SELECT row_index FROM older
+)
+"""
+
 # Orders the deletions from both sides of an interruption together, children first.
 _RENUMBER_DELETIONS = f"""
 UPDATE recent SET number = ordered.number FROM (
@@ -208,7 +224,7 @@ _SELECT_RECONCILED_ROWS = (
         since_ms: gap_start_ms, version, parent, name, readable, data, missing, size, is_exact: false
         FROM comparison WHERE is_present AND existed AND NOT is_new AND is_current
         AND mzxid <= old_zxid AND (is_reverted OR greatest(version, 0) <> old_version)""",
-    # Deleted znodes that the backup restored, and new ones without a Stat.
+    # Deleted znodes that the backup restored, and new ones that lack a Stat or were postponed.
     f"""SELECT kind: 'created', zxid: if(is_current AND readable, snapshot_zxid, gap_end_zxid),
         number: creation_number, time_ms: snapshot_ms, since_ms: gap_start_ms, is_exact: false,
         version: greatest(version, 0), session, znode_kind, parent, name, readable, data, missing, size, aversion
@@ -366,6 +382,8 @@ class Reconciler:
             _CREATE_DELETIONS,
             {"watermark": bounds["watermark"], "since_ms": bounds["since_ms"], "unlisted": [*unlisted]},
         )
+        if query_int(database, f"SELECT count(*) FROM comparison WHERE is_new AND czxid < {bounds['watermark']:d}"):
+            database.execute(_POSTPONE_CONCEALED_CREATIONS, {"watermark": bounds["watermark"], "zxid": bounds["zxid"]})
         for select_rows in _SELECT_RECONCILED_ROWS:
             database.execute(_INSERT_RECONCILED_ROWS.format(rows=select_rows), bounds)
         path_count = query_int(database, "SELECT count(*) FROM comparison")

@@ -22,7 +22,7 @@ from zkbridge.features.history.messages import (
     ZnodeMetadata,
 )
 from zkbridge.features.history.past_access import read_access
-from zkbridge.model.znode import Znode, name_of, pack, parent_of
+from zkbridge.model.znode import Znode, join, name_of, pack, parent_of
 
 
 def test_root_is_the_latest_deletion_of_its_subtree(tmp_path: Path) -> None:
@@ -85,6 +85,29 @@ def test_replaced_subtree_is_deleted_before_it_is_created(tmp_path: Path) -> Non
             ("created", 9, "/a"),
             ("created", 12, "/a"),
         ]
+
+
+def test_concealed_descendants_follow_a_replacement_that_was_recorded_late(tmp_path: Path) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        for path in ("/other", "/a", "/a/again"):
+            history.write("created", path, b"old")
+        history.zxid = 9
+        history.write("deleted", "/a", is_exact=False)
+        history.write("created", "/a", b"new", is_exact=False)
+        history.write("created", "/a/seen", b"seen", is_exact=False)
+        history.flush()
+        czxids = {"/other": 1, "/a": 4, "/a/again": 5, "/a/seen": 6, "/a/seen/x": 7, "/other/x": 8}
+        czxids |= {"/a/again/later": 14, "/a/later": 15}
+        reconcile(history, {path: make_znode(czxid) for path, czxid in czxids.items()}, 20)
+        rows = history.store.reader.read(ReadChanges("/", recursive=True, kind="created", after=(4, 0))).rows
+        assert {join(row.parent, row.name): row.zxid for row in rows if row.zxid not in (11, 12) and row.name} == {
+            "/other/x": 8,
+            "/a/later": 15,
+            "/a/again": 20,
+            "/a/again/later": 20,
+            "/a/seen/x": 20,
+        }
+        assert read_values(history, 21).keys() == czxids.keys()
 
 
 def test_deletion_in_a_gap_precedes_the_creation_that_the_stream_has_recorded(tmp_path: Path) -> None:
