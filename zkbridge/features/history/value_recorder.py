@@ -179,9 +179,9 @@ class ValueRecorder:
     def _was_missed(self, zxid: int, settled_zxid: int) -> bool:
         return zxid <= settled_zxid and not self._recording.is_from_stream(zxid)
 
-    async def _list_absent_descendants(self, roots: list[Path]) -> set[Path]:
-        """Return the descendants that only the history has. No event reported their deletion."""
-        absent: set[Path] = set()
+    async def _list_absent_descendants(self, roots: list[Path]) -> set[messages.Location]:
+        """Return the last writes of the descendants that only the history has. No event reported their deletion."""
+        absent: set[messages.Location] = set()
         visited = set(roots)
         unvisited = list(filter(self._is_listed, roots))
         while parents := unvisited[-MAX_PAGE_PATHS:]:
@@ -191,7 +191,7 @@ class ValueRecorder:
                 for row in page.rows:
                     path = join(row.parent, row.name)
                     if path not in self._tree and self._was_missed(row.zxid, self._tree.zxid):
-                        absent.add(path)
+                        absent.add((path, (row.zxid, row.number)))
                     if path not in visited and self._is_listed(path):
                         visited.add(path)
                         unvisited.append(path)
@@ -200,9 +200,9 @@ class ValueRecorder:
                 after = page.rows[-1].zxid, page.rows[-1].number
         return absent
 
-    def _build_missed_deletions(self, absent: set[Path]) -> list[Row]:
+    def _build_missed_deletions(self, absent: set[messages.Location]) -> list[Row]:
         """Return rows for the znodes that are certainly gone, children first."""
-        gone = (path for path in absent if path not in self._tree and self._is_listed(parent_of(path)))
+        gone = (path for path, _ in absent if path not in self._tree and self._is_listed(parent_of(path)))
         return [
             Row(self._tree.zxid, 0, 0, "deleted", parent_of(path), name_of(path), is_exact=False)
             for path in sorted(gone, key=len, reverse=True)

@@ -582,6 +582,30 @@ async def test_child_whose_event_is_dropped_ends_with_a_parent_that_was_deleted_
     await harness.stop()
 
 
+async def test_znode_that_is_deleted_during_both_searches_gets_no_extra_deletion(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    harness = Harness(tmp_path)
+    values = harness.recorder._values
+    await until(lambda: harness.is_complete() and values._unreadable_cursor is None)
+    search = values._list_absent_descendants
+
+    async def search_during_a_deletion(roots: list[str]) -> object:
+        zxid = harness.tree.zxid + 2
+        harness.create("/a/leader", zxid - 1, b"")
+        harness.recorder.flush()
+        harness.tree.apply({"/a/leader": None}, zxid)
+        harness.recorder.on_changes([Change(zxid, 5.0, "deleted", "/a/leader", hex(zxid))])
+        return await search(roots)
+
+    monkeypatch.setattr(values, "_list_absent_descendants", search_during_a_deletion)
+    values._revealed_paths.add("/a")
+    await values._mark_revealed_page()
+    rows = (await harness.recorder.queries.read(ReadChanges("/a/leader"))).rows
+    assert [row.kind for row in rows if row.kind != "gap"] == ["created", "deleted"] * 2
+    await harness.stop()
+
+
 async def test_rows_after_the_leaders_snapshot_wait_for_its_acls_also_during_another_gap(tmp_path: Path) -> None:
     harness = Harness(tmp_path)
     recorder = harness.recorder
