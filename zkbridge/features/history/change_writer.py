@@ -15,6 +15,7 @@ from zkbridge.features.history.change_tables import (
     ROW_COLUMNS,
     SESSION_EVENT_COLUMNS,
     ChangeTables,
+    query_int,
     select_from_json,
     translate_errors,
 )
@@ -65,13 +66,14 @@ _FILL_COLUMNS = {name: ROW_COLUMNS[name] for name in ("zxid", "number", "parent"
 
 _ACL_COLUMNS = {"path": "VARCHAR"} | {name: ROW_COLUMNS[name] for name in ("zxid", "number", "aversion", "acl")}
 
-# For each existing znode that matches {paths}: the zxid of its last write, its ACL version, and its readability.
+# For each existing znode that matches {paths}: the zxids of its creation and last write, its ACL version, and whether
+# it is readable.
 _SELECT_EXISTING_ZNODES = f"""
-SELECT path(parent, name), max(zxid) FILTER (kind IN ('created', 'data')),
+SELECT path(parent, name), max(zxid) FILTER (kind = 'created') AS czxid, max(zxid) FILTER (kind IN ('created', 'data')),
     arg_max({ACL_VERSION}, sort_key(zxid, number)) FILTER (kind IN ('created', 'acl')),
     coalesce(arg_max(readable, sort_key(zxid, number)) FILTER (readable IS NOT NULL), true)
 FROM changes WHERE kind <> 'gap' AND {{paths}} GROUP BY parent, name
-HAVING bool_or(kind = 'created') AND arg_max(kind, sort_key(zxid, number)) FILTER (kind <> 'acl') <> 'deleted'
+HAVING czxid IS NOT NULL AND arg_max(kind, sort_key(zxid, number)) FILTER (kind <> 'acl') <> 'deleted'
 """
 
 _SELECT_CONTAINERS_AND_TTLS = f"""
@@ -155,18 +157,21 @@ class ChangeWriter:
         paths = [join(row.parent, row.name) for row in rows if row.number in czxids]
         with translate_errors():
             records = self._database.execute(_SELECT_EXISTING_ZNODES.format(paths=_match_hashes(paths))).fetchall()
+            end_zxid = query_int(self._database, "SELECT zxid FROM watermark")
         existing = {path: state for path, *state in records}
         kept = []
         for row in rows:
-            write_zxid, aversion, is_readable = existing.pop(join(row.parent, row.name), (-1, -1, False))
-            if row.number not in czxids or write_zxid < 0:
+            czxid, mzxid, aversion, is_readable = existing.pop(join(row.parent, row.name), (-1, -1, -1, False))
+            if row.number not in czxids or czxid < 0:
                 kept.append(row)
                 continue
             change = Row(row.zxid, row.number, row.time_ms, "acl", row.parent, row.name, is_exact=False)
-            if write_zxid < czxids[row.number]:
+            # A postponed replacement must not follow a write of the new znode, or the rows of its children.
+            if (czxid if row.is_exact else mzxid) < czxids[row.number]:
                 kept += [msgspec.structs.replace(change, kind="deleted", number=row.number - 1), row]
             elif not is_readable or aversion != row.aversion:
-                kept.append(msgspec.structs.replace(change, readable=True, aversion=row.aversion))
+                zxid = max(row.zxid, end_zxid)  # At the czxid, it would lift the restriction from the start.
+                kept.append(msgspec.structs.replace(change, zxid=zxid, readable=True, aversion=row.aversion))
         return kept
 
     def _delete_from(self, zxid: int, since_ms: int) -> None:

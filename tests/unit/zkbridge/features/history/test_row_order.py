@@ -128,3 +128,21 @@ def test_revealed_znode_is_not_created_twice(tmp_path: Path) -> None:
             ("created", "replaced"),
             ("created", "deleted"),
         ]
+
+
+@pytest.mark.parametrize(
+    ("czxid", "expected"),
+    [(1, [("acl", 6)]), (3, [("deleted", 3), ("created", 3)])],
+    ids=["opened in a gap", "replaced in a gap"],
+)
+def test_revealed_znode_is_ordered_among_the_rows_of_the_stream(
+    tmp_path: Path, czxid: int, expected: list[tuple[str, int]]
+) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        history.write("created", "/a", readable=False)
+        history.zxid = 5
+        history.write("data", "/a")
+        history.flush()
+        revealed = Row(czxid, 1, 1, "created", "/", "a", readable=True)
+        kept = history.store.writer.omit_known_creations([revealed], {1: czxid})
+        assert [(row.kind, row.zxid) for row in kept] == expected
