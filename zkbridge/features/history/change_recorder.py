@@ -402,7 +402,9 @@ class ChangeRecorder:
             znode = self._mirror.get_complete(change.path) if is_described else None
             if _is_finding(change):
                 row = build_change_row(change, 0, znode, self._hidden)
-                self._add_finding(row, zxid if is_found_creation and row.readable else 0)
+                # With the stream, a second creation of an unreadable znode would keep its place, and restrict the past.
+                may_be_known = row.readable or (row.readable is False and row.is_exact and self._coverage.last_zxid)
+                self._add_finding(row, zxid if is_found_creation and may_be_known else 0)
                 continue
             if change.is_zxid_exact:
                 self._exact_zxid = max(self._exact_zxid, zxid)

@@ -169,9 +169,9 @@ class ChangeWriter:
             # A postponed replacement must not follow a write of the new znode, or the rows of its children.
             if (czxid if row.is_exact else mzxid) < czxids[row.number]:
                 kept += [msgspec.structs.replace(change, kind="deleted", number=row.number - 1), row]
-            elif not is_readable or aversion != row.aversion:
-                zxid = max(row.zxid, end_zxid)  # At the czxid, it would lift the restriction from the start.
-                kept.append(msgspec.structs.replace(change, zxid=zxid, readable=True, aversion=row.aversion))
+            elif is_readable != row.readable or (is_readable and aversion != row.aversion):
+                zxid = max(row.zxid, end_zxid)  # At the czxid, it would apply to the znode's whole life.
+                kept.append(msgspec.structs.replace(change, zxid=zxid, readable=row.readable, aversion=row.aversion))
         return kept
 
     def _delete_from(self, zxid: int, since_ms: int) -> None:

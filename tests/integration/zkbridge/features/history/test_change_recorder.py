@@ -606,6 +606,20 @@ async def test_znode_that_is_deleted_during_both_searches_gets_no_extra_deletion
     await harness.stop()
 
 
+async def test_private_znode_that_is_listed_again_is_not_restricted_from_its_creation(tmp_path: Path) -> None:
+    harness = Harness(tmp_path)
+    harness.is_streaming = True
+    harness.recorder.on_transactions([TransactionGap(0, 1)], "", lambda acl: True)
+    await until(harness.is_complete)
+    harness.recorder.on_transactions([Transaction(5, 5.0, 7, (Write("data", "/a", 1, b"new"),))], "", lambda acl: True)
+    harness.recorder.flush()
+    harness.tree.apply({"/a": Znode(1, 5, is_unreadable=True)}, 5)
+    harness.recorder.on_changes([Change(1, 5.0, "created", "/a", "0x1", inferred=True, has_event=False)])
+    rows = (await harness.recorder.queries.read(ReadChanges("/a"))).rows
+    assert [(row.kind, row.zxid) for row in rows if row.readable is False] == [("acl", 5)]
+    await harness.stop()
+
+
 async def test_rows_after_the_leaders_snapshot_wait_for_its_acls_also_during_another_gap(tmp_path: Path) -> None:
     harness = Harness(tmp_path)
     recorder = harness.recorder
