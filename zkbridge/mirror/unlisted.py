@@ -133,8 +133,6 @@ class UnlistedNames:
         deleted: set[Path] = set()
 
         def is_listable(path: Path) -> bool:
-            if not deleted.isdisjoint(ancestors(path)) and path not in self._tree:
-                return False
             unlistable = self._visibility.unlistable_ancestor(path)
             return (unlistable is None or unlistable in self._replacements) and all(
                 ancestor in self._tree or ancestor in reported or ancestor in logged or pending.has_event(ancestor)
@@ -144,7 +142,8 @@ class UnlistedNames:
         self._replacements.update(_find_unreadable_replacements(entries, differences))
         listable = []
         for entry in entries:
-            if entry.path in reported or is_listable(entry.path):
+            is_orphan = deleted and entry.has_event and not deleted.isdisjoint(ancestors(entry.path))
+            if (entry.path in self._tree or not is_orphan) and (entry.path in reported or is_listable(entry.path)):
                 listable.append(entry)
             if entry.kind == "deleted":
                 self._replacements.discard(entry.path)

@@ -10,7 +10,7 @@ import pytest
 from tests.unit.zkbridge.mirror.support import PRIVATE_ACL, apply
 from zkbridge.mirror.change_log import ChangeEntry, ChangeKind
 from zkbridge.mirror.reconcile import EventQueue
-from zkbridge.mirror.tree import Tree
+from zkbridge.mirror.tree import Difference, Tree
 from zkbridge.mirror.unlisted import Acl, UnlistedNames
 from zkbridge.model.observations import WatchEvent
 from zkbridge.model.transactions import Transaction, Write
@@ -93,12 +93,13 @@ def test_events_with_an_unknown_ancestor_are_dropped(harness: Harness) -> None:
     ]
 
 
-def test_events_under_an_unseen_successor_are_dropped(harness: Harness) -> None:
+@pytest.mark.parametrize("differences", [[], [Difference("/brief/secret", Znode(3), None)]], ids=["new", "reused name"])
+def test_events_under_an_unseen_successor_are_dropped(harness: Harness, differences: list[Difference]) -> None:
     steps: list[tuple[ChangeKind, str]] = [
         ("deleted", "/brief"),
         ("created", "/brief/secret"),
         ("created", "/brief"),
         ("created", "/brief/child"),
     ]
-    entries = harness.names.filter_entries([ChangeEntry(*step, 0) for step in steps], [], EventQueue())
+    entries = harness.names.filter_entries([ChangeEntry(*step, 0) for step in steps], differences, EventQueue())
     assert [entry.path for entry in entries] == ["/brief", "/brief", "/brief/child"]
