@@ -144,5 +144,5 @@ def test_revealed_znode_is_ordered_among_the_rows_of_the_stream(
         history.write("data", "/a")
         history.flush()
         revealed = Row(czxid, 1, 1, "created", "/", "a", readable=True)
-        kept = history.store.writer.omit_known_creations([revealed], {1: czxid})
-        assert [(row.kind, row.zxid) for row in kept] == expected
+        rows = history.store.writer.omit_known_creations([revealed], {1: czxid})
+        assert [(row.kind, row.zxid) for row in rows] == expected
