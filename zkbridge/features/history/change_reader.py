@@ -256,7 +256,7 @@ class ChangeReader:
         range_values: dict[str, Any] = {"first": max(request.first_ms, 1), "last": request.last_ms}
         in_range = "time_ms >= $first"
         if request.complete_only:
-            in_range += " AND zxid <= (SELECT zxid FROM watermark)"
+            in_range += f" AND zxid <= {query_int(database, 'SELECT zxid FROM watermark'):d}"
         for bound, operator in ((request.after, ">"), (request.before, "<")):
             if bound is not None:
                 zxid, number = bound

@@ -110,6 +110,7 @@ class _StreamCoverage:
         last_ms: The time of the last transaction that the stream has delivered.
         lost_zxid: The last transaction whose rows may have been dropped, or 0.
         awaited_zxid: The last change from watches that was ignored because the stream is about to deliver it, or 0.
+        handover_zxid: The watches must report the changes up to this zxid, because the stream starts after them.
     """
 
     after_zxid: int = 0
@@ -118,6 +119,7 @@ class _StreamCoverage:
     last_ms: int = 0
     lost_zxid: int = 0
     awaited_zxid: int = 0
+    handover_zxid: int = 0
 
     @property
     def is_behind(self) -> bool:
@@ -234,6 +236,11 @@ class ChangeRecorder:
         return is_complete and not self.is_stopped and self._mirror.is_live
 
     @property
+    def _is_complete(self) -> bool:
+        """Whether no change before the last row is missing. A new stream can start ahead of the watches."""
+        return self._state is RecordingState.COMPLETE and self._tree.zxid >= self._coverage.handover_zxid
+
+    @property
     def has_gap(self) -> bool:
         return self._state is RecordingState.HAS_GAP
 
@@ -282,11 +289,13 @@ class ChangeRecorder:
     ) -> None:
         self._resume_deadline = 0.0
         since_ms = int(self._clock())
+        # No transaction has the first zxid of an epoch, and the election has disconnected the watches anyway.
+        handover_zxid = gap.until_zxid if gap.until_zxid & 0xFFFFFFFF else 0
         if gap.is_restore:
             self._on_restore(self._coverage.last_zxid)
         elif gap.after_zxid == gap.until_zxid != 0:  # The stream resumes where an earlier run stopped.
             self._state = RecordingState.COMPLETE
-            since_ms = self._resume_info.since_ms
+            since_ms, handover_zxid = self._resume_info.since_ms, 0
             if self._stored_end_zxid is not None:
                 self._stored_end_zxid = 0
         elif (
@@ -297,7 +306,7 @@ class ChangeRecorder:
         ):
             # Watches do not cover the gap, or the stream is about to replace rows that may belong to it.
             self._begin_gap()
-        self._coverage = _StreamCoverage(after_zxid=gap.until_zxid, last_zxid=gap.until_zxid, since_ms=since_ms)
+        self._coverage = _StreamCoverage(gap.until_zxid, gap.until_zxid, since_ms, handover_zxid=handover_zxid)
         self._gap_acls = {} if self._state is RecordingState.COMPLETE else dict(gap.custom_acls or {})
         if gap.custom_acls is not None:
             metadata = build_metadata(gap, chroot)
@@ -466,7 +475,9 @@ class ChangeRecorder:
             return
         self._applied_zxid = max(self._applied_zxid, self._exact_zxid)
         self._buffer.drop_unsettled(self._applied_zxid)
-        if self._state is RecordingState.COMPLETE and self._buffer.rows:  # They must not count as later than the gap.
+        # The tree can already be past the gap.
+        was_complete = self._state is RecordingState.COMPLETE and self._applied_zxid >= self._coverage.handover_zxid
+        if was_complete and self._buffer.rows:  # They must not count as later than the gap.
             self._send(max(self._complete_until_ms, self._buffer.rows[-1].time_ms), resume_state=None)
         self._state = RecordingState.HAS_GAP
 
@@ -550,7 +561,6 @@ class ChangeRecorder:
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(SETTLE_TIMEOUT_SECONDS):
                     await self._mirror.wait_until_applied()
-        request = msgspec.structs.replace(request, complete_only=self._state is not RecordingState.COMPLETE)
         ends = [request.before] if request.before else []
         # A slow query can also see the rows that are stored while it waits.
         is_following_watches = request.after and self._applied_zxid and self.is_current and not self._is_streaming
@@ -559,7 +569,7 @@ class ChangeRecorder:
         # After a data loss, the leader's snapshot is older than the stored rows, which must stay readable.
         if self._pending_metadata is not None and self._stored_end_zxid == 0:
             ends.append((self._pending_metadata.zxid + 1, 0))
-        return msgspec.structs.replace(request, before=min(ends, default=None))
+        return msgspec.structs.replace(request, before=min(ends, default=None), complete_only=True)
 
     @property
     def _settled_zxid(self) -> int:
@@ -669,12 +679,11 @@ class ChangeRecorder:
         """Send the settled rows without waiting for the response."""
         if self._stored_end_zxid is None:
             return
-        is_complete = self._state is RecordingState.COMPLETE
-        complete_until_ms = self._observed_until_ms if is_complete else 0
+        complete_until_ms = self._observed_until_ms if self._is_complete else 0
         if self._coverage.is_behind or (self._is_streaming and not self._mirror.is_live):
             # The stream may never deliver the rest. The gap then starts at its last transaction.
             complete_until_ms = min(complete_until_ms, max(self._complete_until_ms, self._coverage.last_ms))
-        resume_state = self._resume_state() if is_complete else None
+        resume_state = self._resume_state() if self._is_complete else None
         # Dropped rows and unsent metadata would be lost if the next run resumed from this position. Store an empty
         # position instead, which makes the leader send a full ZooKeeper snapshot to the next run.
         if self._has_dropped_rows or self._pending_metadata is not None:
@@ -741,7 +750,7 @@ class ChangeRecorder:
             if self._mirror.is_live and self._state is RecordingState.COMPLETE:
                 self._is_data_loss_accepted = False
             # Metadata can be filled in only after reconciliation has recorded the znodes that the metadata describes.
-            if self._pending_metadata is not None and self._state is not RecordingState.HAS_GAP:
+            if self._pending_metadata is not None and self._is_complete:
                 self.flush()  # The later changes show which parts of the metadata cannot be trusted.
                 metadata = self._pending_metadata
                 self._pending_metadata = None
@@ -786,6 +795,7 @@ class ChangeRecorder:
         if self._state is RecordingState.RECONCILING:  # No new gap has begun in the meantime.
             self._state = RecordingState.COMPLETE
             self._has_dropped_rows = False
+            self.flush()
         if await response is None:
             raise ProcessExitedError(PROCESS_EXITED_REASON)
         self._values.on_reconciled()

@@ -142,7 +142,9 @@ class ChangeWriter:
             if session_events:
                 self._database.execute(_INSERT_SESSION_EVENTS, [msgspec.json.encode(session_events).decode()])
             if complete_until_ms:
-                self._tables.advance_watermark(max((row.zxid for row in rows), default=0), complete_until_ms)
+                end_zxid = query_int(self._database, "SELECT zxid FROM watermark")
+                last_zxid = query_int(self._database, f"SELECT max(zxid) FROM changes WHERE zxid > {end_zxid:d}")
+                self._tables.advance_watermark(last_zxid, complete_until_ms)
             if resume_state is not None:
                 self._database.execute("UPDATE stream SET resume_state = ?, since_ms = ?", [resume_state, since_ms])
 

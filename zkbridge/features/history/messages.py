@@ -133,7 +133,7 @@ class Append(msgspec.Struct, frozen=True, tag=True):
     """Append rows and session events.
 
     Attributes:
-        complete_until_ms: All changes up to this time are now recorded; 0 leaves the stored time unchanged.
+        complete_until_ms: All changes up to this time and up to the last row are now recorded; 0 promises nothing.
         overwrite_from_zxid: If not 0, existing rows with this zxid or a higher one are deleted before appending. Gaps
             that began after ``since_ms`` are also deleted.
         resume_state: The learner's position in the transaction stream; None leaves the stored position unchanged.

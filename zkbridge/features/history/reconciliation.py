@@ -367,9 +367,8 @@ class Reconciler:
             gap = Row(watermark_zxid, GAP_NUMBER, max(request.time_ms, watermark_ms), "gap", since_ms=watermark_ms)
             self._database.execute(INSERT_ROWS, [msgspec.json.encode([gap]).decode()])
             self._database.execute(_INSERT_COUNTERS, {"time_ms": self._order_after_counters(request.time_ms)})
-            # The watermark also covers changes that were observed while the snapshot was being sent.
-            last_zxid = query_int(self._database, "SELECT max(zxid) FROM changes")
-            self._tables.advance_watermark(max(request.zxid, last_zxid), request.time_ms)
+            # Only the recorder knows whether the later rows are complete. Another gap may have begun among them.
+            self._tables.advance_watermark(request.zxid, request.time_ms)
         self._clear_snapshot()
 
     def _record_differences(self, bounds: dict[str, int], values: dict[str, int], unlisted: Collection[Path]) -> int:

@@ -380,6 +380,7 @@ async def test_leader_snapshot_fills_in_acls_and_ttls(tmp_path: Path) -> None:
     acl = (AclEntry("ip", "127.0.0.1", "r"),)
     gap = TransactionGap(0, 2, custom_acls={"/zoo/a": AclState(acl, 0)}, owners={"/zoo/a": TTL_OWNER | 5_000})
     harness.recorder.on_transactions([gap], "/zoo", lambda acl: True)
+    harness.tree.apply({}, 2)
     await until(lambda: harness.is_complete() and harness.recorder._pending_metadata is None)
     _, znode = (await harness.recorder.queries.read_subtree(ReadSubtree("/", (9, 0)))).znodes
     assert (znode.kind, znode.ttl_ms, msgspec.json.decode(znode.acl, type=tuple[AclEntry, ...])) == ("ttl", 5_000, acl)
@@ -443,6 +444,51 @@ async def test_change_just_before_a_gap_does_not_hide_one_within_it(tmp_path: Pa
     harness.recorder.on_changes([Change(9, 5.0, "gap", "/", "0x2", gap_end_zxid="0x3")])
     await until(harness.is_complete)
     assert [data for name, data, _ in await harness.read_changes() if name == "b"] == [b"old", b"new"]
+    await harness.stop()
+
+
+async def list_new_rows(harness: Harness) -> list[str]:
+    query = ReadChanges("/", recursive=True, after=(1, GAP_NUMBER - 1), include_gaps=True)
+    return [row.name or row.kind for row in (await harness.recorder.queries.read(query)).rows]
+
+
+async def test_gap_that_begins_during_a_reconciliation_precedes_its_changes(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    harness = Harness(tmp_path)
+    await until(harness.is_complete)
+
+    async def lose_the_queued_events() -> None:
+        if harness.recorder._state is RecordingState.RECONCILING and "/b" not in harness.tree:
+            harness.tree.apply({"/b": Znode(4, 4, ctime=5, mtime=5)}, 7)
+            harness.recorder.on_changes([Change(9, 5.0, "gap", "/", "0x2", gap_end_zxid="0x7")])
+
+    monkeypatch.setattr(harness, "wait_until_applied", lose_the_queued_events)
+    harness.tree.apply({"/c": Znode(7, 7, ctime=5, mtime=5)}, 2)  # A walk can read a znode before its event.
+    harness.recorder.on_changes([Change(9, 5.0, "gap", "/", "0x1", gap_end_zxid="0x2")])
+    await until(harness.is_complete)
+    assert await list_new_rows(harness) == ["gap", "gap", "b", "c"]
+    await harness.stop()
+
+
+@pytest.mark.parametrize("has_gap", [True, False], ids=["watches disconnect", "watches catch up"])
+async def test_rows_of_a_new_stream_wait_for_the_earlier_changes(tmp_path: Path, has_gap: bool) -> None:
+    harness = Harness(tmp_path)
+    await until(harness.is_complete)
+    harness.is_streaming = True
+    creation = Transaction(7, 5.0, 7, (Write("created", "/c"),))
+    harness.recorder.on_transactions([TransactionGap(0, 5), creation], "", lambda acl: True)
+    harness.is_live = not has_gap
+    assert await list_new_rows(harness) == []
+    harness.is_live = True
+    if has_gap:
+        harness.tree.apply({"/b": Znode(4, 4, ctime=5, mtime=5), "/c": Znode(7, 7, ctime=5, mtime=5)}, 7)
+        harness.recorder.on_changes([Change(9, 5.0, "gap", "/", "0x1", gap_end_zxid="0x7")])
+    else:
+        harness.create("/b", 4, b"")
+        harness.create("/c", 7, b"")
+    await until(harness.is_complete)
+    assert await list_new_rows(harness) == [*["gap"] * has_gap, "b", "c"]
     await harness.stop()
 
 
