@@ -18,7 +18,7 @@ from tests.support.racing_clients import OPEN_BRANCH, ROOT, VAULT_MARKER, Copied
 from tests.support.simulated_history import SimulatedHistory
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.features.history.change_tables import compact
-from zkbridge.features.history.messages import GAP_NUMBER, ReadRowsToBackfill
+from zkbridge.features.history.messages import GAP_NUMBER, MIN_RECONCILED_NUMBER, ReadRowsToBackfill
 from zkbridge.model.znode import name_of, parent_of
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.editing import SubtreeEntry
@@ -211,8 +211,12 @@ class HistoryRace:
         self.counts["changes"] = len(changes)
         self.counts["estimates"] = sum(not change.is_zxid_exact for change in changes)
         exists: dict[str, bool] = {}
+        gap_end_ms = 0.0
         for change in changes:
-            if change.kind == "gap":
+            gap_end_ms = change.at if change.kind == "gap" else gap_end_ms
+            # A gap can contain observed changes, and then lacks the short-lived znodes before and after them.
+            is_observed = int(change.id.split("-")[1], 16) < MIN_RECONCILED_NUMBER
+            if change.kind == "gap" or (is_observed and change.at <= gap_end_ms):
                 exists = {}
                 continue
             path, is_creation = change.path, change.kind == "created"
