@@ -150,14 +150,16 @@ WITH RECURSIVE concealed AS (
         ASOF JOIN concealed ON parent || '/' >= range_start WHERE parent || '/' < range_end
     )
 ), ends AS MATERIALIZED (
-    -- The deletion of an ancestor can have been recorded during an interruption, or belong to its other side.
+    -- The deletion of an ancestor can have been recorded during an interruption, or belong to its other side. A znode
+    -- with only other later rows has no bound of its own, but passes on that of its parent.
     FROM deleted UNION ALL FROM (
         SELECT NULL, id: md5_number(path(parent, name)), any_value(if(name = '', NULL, md5_number(parent))),
             (min(zxid), min(time_ms))
         FROM (
             SELECT parent, name, zxid: czxid, time_ms: ctime FROM snapshot WHERE czxid > $watermark
-            UNION ALL SELECT parent, name, zxid - 1, time_ms FROM changes
-            WHERE kind = 'deleted' AND zxid > $watermark AND since_ms = 0
+            UNION ALL SELECT parent, name, if(kind = 'deleted', if(since_ms = 0, zxid - 1, zxid), NULL),
+                if(kind = 'deleted', time_ms, NULL)
+            FROM changes WHERE kind <> 'gap' AND zxid > $watermark
         ) WHERE $since_ms > 0 GROUP BY id
     ) ANTI JOIN deleted USING (id)
 ), bounded AS (
