@@ -135,12 +135,19 @@ UPDATE comparison SET data = NULL, missing = 'over-budget' WHERE row_index IN (
 # unlisted znode may still exist. Each was gone by the end of the gap, or when it or an ancestor was created again.
 _CREATE_DELETIONS = """
 CREATE TEMP TABLE deletions AS
-WITH RECURSIVE concealed AS (
+WITH RECURSIVE skipped AS (
+    -- The parents that were never recorded or that have changed after the gap, and their ancestors.
+    SELECT DISTINCT base: parent FROM comparison
+    WHERE NOT is_present AND md5_number(parent) NOT IN (SELECT md5_number(path(parent, name)) FROM comparison)
+    UNION ALL SELECT DISTINCT regexp_replace(base, '/[^/]*$', '') FROM skipped WHERE base <> ''
+), concealed AS (
     -- The descendants of a path sort between "path/" and "path0". A join by prefix would take quadratic time.
     SELECT range_start: base || '/', range_end: max(base || '0') OVER (ORDER BY range_start) FROM (
         SELECT base: rtrim(path(parent, name), '/') FROM comparison
         WHERE (NOT readable OR path(parent, name) IN (SELECT unnest($unlisted::VARCHAR[]))) AND NOT is_new
-            AND path(parent, name) IN (SELECT parent FROM comparison)
+            -- Sorting the leaves too would take too much memory.
+            AND (path(parent, name) IN (SELECT parent FROM comparison)
+                OR md5_number(base) IN (SELECT md5_number(base) FROM skipped))
     )
 ), deleted AS MATERIALIZED (
     SELECT row_index, id: md5_number(path(parent, name)), parent_id: if(name = '', NULL, md5_number(parent)),

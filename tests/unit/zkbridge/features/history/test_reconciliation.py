@@ -173,6 +173,20 @@ def test_replacement_of_an_ancestor_bounds_the_deletions_on_both_sides_of_an_int
         assert [(row.name, row.zxid) for row in rows] == [(name, 12) for name in "cba"]
 
 
+@pytest.mark.parametrize("parent", ["unknown", "written after the gap"])
+def test_grandchild_of_an_unreadable_znode_is_not_deleted(tmp_path: Path, parent: str) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        history.write("created", "/private", version=0, readable=False)
+        if parent != "unknown":
+            history.write("created", "/private/a", version=0)
+        history.write("created", "/private/a/b", version=0)
+        history.flush()
+        if parent != "unknown":
+            history.store.writer.append([Row(15, 0, START_MS, "data", "/private", "a", version=1)], 0)
+        reconcile(history, {"/private": Znode(1, 1, is_unreadable=True)}, 20, gap_end_zxid=10)
+        assert history.store.reader.read(ReadChanges("/", recursive=True, kind="deleted")).rows == []
+
+
 def test_children_of_a_znode_that_is_being_reloaded_are_not_deleted(tmp_path: Path) -> None:
     with closing(SimulatedHistory(tmp_path)) as history:
         for path in ("/listed", "/listed/child", "/reloading", "/reloading/child"):
