@@ -53,38 +53,43 @@ _METADATA_COLUMNS = {
 
 _INSERT_SNAPSHOT = f"INSERT INTO snapshot {select_from_json(SNAPSHOT_COLUMNS)}"
 
-# Compares each path's last recorded state before the gap (`last`) with the snapshot. A znode may have changed again
-# between the end of the gap and the snapshot. Those changes are already recorded and must not be recorded twice. For
-# such a znode, the comparison uses what is known about its state just before the first of those changes (`next`).
-_CREATE_COMPARISON = f"""
+# Lists each path's last recorded state before the gap. As parts of one query, this table and the next would each claim
+# most of the memory, and a tree with 500,000 znodes would not fit.
+_CREATE_LAST = f"""
+CREATE TEMP TABLE last AS
+SELECT parent, name, max(zxid) FILTER (zxid <= $watermark) AS old_zxid,
+    arg_max(version, sort_key(zxid, number)) FILTER (kind IN ('created', 'data') AND zxid <= $watermark) AS version,
+    arg_max(if(is_exact, zxid, 0), sort_key(zxid, number))
+        FILTER (kind IN ('created', 'data') AND zxid <= $watermark) AS exact_mzxid,
+    coalesce(arg_max(kind <> 'deleted', sort_key(zxid, number)) FILTER (kind <> 'acl' AND zxid <= $watermark), false)
+        AS existed,
+    -- An ACL change can be the only trace of a znode that was created in a gap.
+    arg_max(kind <> 'deleted', sort_key(zxid, number)) FILTER ((kind <> 'acl' OR readable) AND zxid <= $watermark)
+        AS was_seen,
+    arg_max(readable, sort_key(zxid, number)) FILTER (readable IS NOT NULL) AS readable,
+    arg_max({ACL_VERSION}, sort_key(zxid, number)) FILTER (kind IN ('created', 'acl')) AS aversion,
+    max(zxid) FILTER (kind IN ('created', 'acl')) AS acl_zxid,
+    max(zxid) FILTER (kind IN ('created', 'acl') OR readable IS NOT NULL) AS access_zxid
+FROM changes
+WHERE kind <> 'gap' AND path_hash IN ({{existing}} UNION ALL SELECT hash_path(path(parent, name)) FROM snapshot)
+GROUP BY parent, name
+"""
+
+# A znode may have changed again between the end of the gap and the snapshot. Those changes are already recorded and
+# must not be recorded twice, so the comparison uses what is known about its state just before the first of them.
+_CREATE_NEXT = """
+CREATE TEMP TABLE next AS
+SELECT id, arg_min(kind, sort_key(zxid, number)) AS kind, min(zxid) AS zxid, min(time_ms) AS time_ms,
+    arg_min(version - writes, sort_key(zxid, number)) FILTER (kind = 'data' AND version <> -1) AS version
+FROM (
+    SELECT id: md5_number(path(parent, name)), kind, zxid, number, time_ms, version,
+        writes: sum(writes) OVER (PARTITION BY id, kind ORDER BY zxid, number)
+    FROM changes WHERE kind NOT IN ('acl', 'gap') AND zxid > $watermark
+) GROUP BY id
+"""
+
+_CREATE_COMPARISON = """
 CREATE TEMP TABLE comparison AS
-WITH last AS (
-    SELECT parent, name, max(zxid) FILTER (zxid <= $watermark) AS old_zxid,
-        arg_max(version, sort_key(zxid, number))
-            FILTER (kind IN ('created', 'data') AND zxid <= $watermark) AS version,
-        arg_max(if(is_exact, zxid, 0), sort_key(zxid, number))
-            FILTER (kind IN ('created', 'data') AND zxid <= $watermark) AS exact_mzxid,
-        coalesce(arg_max(kind, sort_key(zxid, number)) FILTER (kind <> 'acl' AND zxid <= $watermark) <> 'deleted',
-            false) AS existed,
-        -- An ACL change can be the only trace of a znode that was created in a gap.
-        arg_max(kind, sort_key(zxid, number)) FILTER ((kind <> 'acl' OR readable) AND zxid <= $watermark) <> 'deleted'
-            AS was_seen,
-        arg_max(readable, sort_key(zxid, number)) FILTER (readable IS NOT NULL) AS readable,
-        arg_max({ACL_VERSION}, sort_key(zxid, number)) FILTER (kind IN ('created', 'acl')) AS aversion,
-        max(zxid) FILTER (kind IN ('created', 'acl')) AS acl_zxid,
-        max(zxid) FILTER (kind IN ('created', 'acl') OR readable IS NOT NULL) AS access_zxid
-    FROM changes
-    WHERE kind <> 'gap' AND path_hash IN ({{existing}} UNION ALL SELECT hash_path(path(parent, name)) FROM snapshot)
-    GROUP BY parent, name
-),
-next AS (
-    SELECT parent, name, arg_min(kind, sort_key(zxid, number)) AS kind, min(zxid) AS zxid, min(time_ms) AS time_ms,
-        arg_min(version - writes, sort_key(zxid, number)) FILTER (kind = 'data' AND version <> -1) AS version
-    FROM (
-        SELECT * REPLACE (sum(writes) OVER (PARTITION BY parent, name, kind ORDER BY zxid, number) AS writes)
-        FROM changes WHERE kind NOT IN ('acl', 'gap') AND zxid > $watermark
-    ) GROUP BY parent, name
-)
 SELECT parent, name, czxid, ctime, session, znode_kind, snapshot.readable, last.old_zxid,
     coalesce(existed, false) AS existed,
     czxid IS NOT NULL AND next.kind IS DISTINCT FROM 'created' AS is_present,
@@ -117,7 +122,7 @@ SELECT parent, name, czxid, ctime, session, znode_kind, snapshot.readable, last.
     ) AS acl_changed,
     row_number() OVER () + $first_index AS row_index,
     $zxid AS snapshot_zxid, $time_ms AS snapshot_ms, $since_ms AS gap_start_ms
-FROM snapshot FULL JOIN last USING (parent, name) LEFT JOIN next USING (parent, name)
+FROM snapshot FULL JOIN last USING (parent, name) LEFT JOIN next ON next.id = md5_number(path(parent, name))
 WHERE next.kind IS NULL OR next.kind = 'created' OR (next.kind = 'data' AND czxid < next.zxid)
 """
 
@@ -383,8 +388,9 @@ class Reconciler:
     def _record_differences(self, bounds: dict[str, int], values: dict[str, int], unlisted: Collection[Path]) -> int:
         """Compare the snapshot with the history up to ``bounds["watermark"]``. Return the number of paths."""
         database = self._database
-        comparison = _CREATE_COMPARISON.format(existing=lifetimes.select_existing(bounds["watermark"]))
-        database.execute(comparison, bounds | values)
+        for query in (_CREATE_LAST.format(existing=lifetimes.select_existing(bounds["watermark"])), _CREATE_NEXT):
+            database.execute(query, {"watermark": bounds["watermark"]})
+        database.execute(_CREATE_COMPARISON, bounds | values)
         database.execute(_APPLY_BASELINE_BUDGET, {"budget_bytes": int(self._max_bytes * BASELINE_RATIO)})
         database.execute(
             _CREATE_DELETIONS,
@@ -395,7 +401,7 @@ class Reconciler:
         for select_rows in _SELECT_RECONCILED_ROWS:
             database.execute(_INSERT_RECONCILED_ROWS.format(rows=select_rows), bounds)
         path_count = query_int(database, "SELECT count(*) FROM comparison")
-        database.execute("DROP TABLE comparison; DROP TABLE deletions")
+        database.execute("DROP TABLE last; DROP TABLE next; DROP TABLE comparison; DROP TABLE deletions")
         return path_count
 
     def add_counters(self, request: AddCounters) -> None:
