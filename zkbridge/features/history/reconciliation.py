@@ -41,6 +41,9 @@ from zkbridge.protocol.base import Path
 from zkbridge.protocol.editing import OPEN_ACL
 from zkbridge.protocol.znodes import MissingValue
 
+# DuckDB parses a JSON text in memory, and each row can have a long path and a long ACL.
+METADATA_CHUNK_ROWS = 1_000
+
 _METADATA_COLUMNS = {
     "parent": "VARCHAR",
     "name": "VARCHAR",
@@ -444,9 +447,9 @@ class Reconciler:
         ]
         with translate_errors(), self._tables.rewrite_lock, self._tables.write_transaction():
             self._database.execute(f"CREATE TEMP TABLE {format_table('metadata', _METADATA_COLUMNS)}")
-            self._database.execute(
-                f"INSERT INTO metadata {select_from_json(_METADATA_COLUMNS)}", [msgspec.json.encode(metadata).decode()]
-            )
+            for start in range(0, len(metadata), METADATA_CHUNK_ROWS):
+                chunk = msgspec.json.encode(metadata[start : start + METADATA_CHUNK_ROWS]).decode()
+                self._database.execute(f"INSERT INTO metadata {select_from_json(_METADATA_COLUMNS)}", [chunk])
             self._database.execute(
                 _CREATE_MISSING_METADATA.format(existing=lifetimes.select_existing(request.zxid)),
                 {"zxid": request.zxid, "open": msgspec.json.encode(OPEN_ACL).decode()},
