@@ -41,7 +41,7 @@ from zkbridge.storage.directory import StorageError
 class Harness:
     """Runs a recorder, and stands in for the recorder's mirror and transaction stream."""
 
-    def __init__(self, directory: Path) -> None:
+    def __init__(self, directory: Path, *, has_stream: bool = True) -> None:
         self.errors: list[ErrorInfo | None] = []
         self.now = 5.0
         self.tree = Tree()
@@ -58,7 +58,7 @@ class Harness:
             config,
             self.tree,
             mirror=self,
-            stream=self,
+            stream=self if has_stream else None,
             hidden=hidden,
             clock=lambda: self.now,
             session_name=lambda session: names.get(session, ""),
@@ -557,7 +557,7 @@ async def test_gap_ends_where_the_stream_resumes_although_the_mirror_reports_it_
 
 
 async def test_write_between_two_acl_changes_is_found_although_no_read_was_denied(tmp_path: Path) -> None:
-    harness = Harness(tmp_path)
+    harness = Harness(tmp_path, has_stream=False)
     await until(lambda: harness.is_complete() and harness.recorder._values._unreadable_cursor is None)
     harness.tree.apply({"/a": Znode(1, 3, ctime=1, mtime=5, version=1, aversion=2, data_length=3, data=b"new")}, 4)
     harness.recorder.on_changes([Change(1, 5.0, "acl", "/a", "0x4", is_zxid_exact=False, has_event=False)])
@@ -582,7 +582,7 @@ async def test_reconciliation_waits_for_a_stream_that_is_behind_the_tree(tmp_pat
 
 
 async def test_new_child_of_a_znode_that_is_deleted_while_private_is_deleted_too(tmp_path: Path) -> None:
-    harness = Harness(tmp_path)
+    harness = Harness(tmp_path, has_stream=False)
     await until(lambda: harness.is_complete() and harness.recorder._values._unreadable_cursor is None)
     harness.create("/a/child", 2, b"")
     harness.tree.apply({"/a": Znode(1, 1, is_unreadable=True), "/a/child": None}, 3)
@@ -594,7 +594,7 @@ async def test_new_child_of_a_znode_that_is_deleted_while_private_is_deleted_too
 
 
 async def test_concealed_deletion_is_found_although_the_parent_is_deleted_when_access_returns(tmp_path: Path) -> None:
-    harness = Harness(tmp_path)
+    harness = Harness(tmp_path, has_stream=False)
     await until(lambda: harness.is_complete() and harness.recorder._values._unreadable_cursor is None)
     harness.create("/a/b", 2, b"")
     harness.create("/a/b/c", 3, b"")
@@ -612,7 +612,7 @@ async def test_concealed_deletion_is_found_although_the_parent_is_deleted_when_a
 async def test_child_whose_event_is_dropped_ends_with_a_parent_that_was_deleted_without_an_event(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    harness = Harness(tmp_path)
+    harness = Harness(tmp_path, has_stream=False)
     await until(lambda: harness.is_complete() and harness.recorder._values._unreadable_cursor is None)
     harness.tree.apply({"/a": None})
     deletion = Change(1, 5.0, "deleted", "/a", "0x5", is_zxid_exact=False, has_event=False)
@@ -631,7 +631,7 @@ async def test_child_whose_event_is_dropped_ends_with_a_parent_that_was_deleted_
 async def test_znode_that_is_deleted_during_both_searches_gets_no_extra_deletion(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    harness = Harness(tmp_path)
+    harness = Harness(tmp_path, has_stream=False)
     values = harness.recorder._values
     await until(lambda: harness.is_complete() and values._unreadable_cursor is None)
     search = values._list_absent_descendants
@@ -663,6 +663,19 @@ async def test_private_znode_that_is_listed_again_is_not_restricted_from_its_cre
     harness.recorder.on_changes([Change(1, 5.0, "created", "/a", "0x1", inferred=True, has_event=False)])
     rows = (await harness.recorder.queries.read(ReadChanges("/a"))).rows
     assert [(row.kind, row.zxid) for row in rows if row.readable is False] == [("acl", 5)]
+    await harness.stop()
+
+
+async def test_revealed_child_follows_a_parent_that_was_revealed_before_the_stream_connected(tmp_path: Path) -> None:
+    harness = Harness(tmp_path)
+    await until(harness.is_complete)
+    harness.create("/b", 8, b"")
+    for path, czxid in (("/a/parent", 3), ("/a/parent/child", 4)):
+        harness.tree.apply({path: Znode(czxid, czxid, ctime=5, mtime=5)}, 8)
+        harness.recorder.on_changes([Change(1, 5.0, "created", path, hex(czxid), inferred=True, has_event=False)])
+        harness.is_streaming = True
+        harness.recorder.on_transactions([TransactionGap(0, 8)] if czxid == 3 else [], "", lambda acl: True)
+    assert [name for name in await list_new_rows(harness) if name not in ("gap", "b")] == ["parent", "child"]
     await harness.stop()
 
 
