@@ -471,6 +471,28 @@ async def test_gap_that_begins_during_a_reconciliation_precedes_its_changes(
     await harness.stop()
 
 
+async def test_stream_that_skips_changes_during_a_reconciliation_extends_the_gap(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    harness = Harness(tmp_path)
+    await until(harness.is_complete)
+
+    async def skip_the_deletion_of_the_child() -> None:
+        if harness.recorder._state is RecordingState.RECONCILING and not harness.is_streaming:
+            harness.is_streaming = True
+            deletion = Transaction(7, 5.0, 7, (Write("deleted", "/b"),))
+            harness.recorder.on_transactions([TransactionGap(0, 6), deletion], "", lambda acl: True)
+            harness.tree.apply({"/b/c": None, "/b": None}, 7)
+            harness.recorder.on_changes([Change(9, 5.0, "gap", "/", "0x3", gap_end_zxid="0x7")])
+
+    monkeypatch.setattr(harness, "wait_until_applied", skip_the_deletion_of_the_child)
+    harness.tree.apply({"/b": Znode(2, 2, ctime=5, mtime=5), "/b/c": Znode(3, 3, ctime=5, mtime=5)}, 3)
+    harness.recorder.on_changes([Change(9, 5.0, "gap", "/", "0x1", gap_end_zxid="0x3")])
+    await until(harness.is_complete)
+    assert await list_new_rows(harness) == ["gap", "b"]
+    await harness.stop()
+
+
 @pytest.mark.parametrize("has_gap", [True, False], ids=["watches disconnect", "watches catch up"])
 async def test_rows_of_a_new_stream_wait_for_the_earlier_changes(tmp_path: Path, has_gap: bool) -> None:
     harness = Harness(tmp_path)
