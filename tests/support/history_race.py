@@ -18,7 +18,7 @@ from tests.support.racing_clients import OPEN_BRANCH, ROOT, VAULT_MARKER, Copied
 from tests.support.simulated_history import SimulatedHistory
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.features.history.change_tables import compact
-from zkbridge.features.history.messages import GAP_NUMBER, MIN_RECONCILED_NUMBER, ReadRowsToBackfill
+from zkbridge.features.history.messages import GAP_NUMBER, MIN_RECONCILED_NUMBER, ReadReach, ReadRowsToBackfill
 from zkbridge.model.znode import name_of, parent_of
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.editing import SubtreeEntry
@@ -110,7 +110,9 @@ class HistoryRace:
         middle = len(self.pauses) // 2
         async with self._stopped() as history:
             history.evict((self.pauses[middle].zxid + self.pauses[middle + 1].zxid) // 2)
-        await self._check_pauses("evicted", self.pauses[middle + 1 :])
+            # With the learner, a revealed znode has an early zxid and a late time, which can delay the horizon.
+            horizon_ms = history.store.reader.read_reach(ReadReach()).complete_since_ms if self._has_learner else 0
+        await self._check_pauses("evicted", [pause for pause in self.pauses[middle + 1 :] if pause.at_ms > horizon_ms])
         for pause in self.pauses[:middle]:
             await self._check_archive(pause)
 
