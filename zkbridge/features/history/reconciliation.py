@@ -202,12 +202,12 @@ UPDATE comparison SET is_new = false, is_undeleted = true WHERE is_new AND row_i
 )
 """
 
-# Orders the deletions from both sides of an interruption together, children first.
-_RENUMBER_DELETIONS = f"""
+# Orders the rows from both sides of an interruption together: children are deleted first, and created last.
+_RENUMBER_ROWS = f"""
 UPDATE recent SET number = ordered.number FROM (
-    SELECT id: rowid, number: min(number) OVER () + row_number() OVER (ORDER BY strlen(parent) DESC) FROM recent
-    WHERE kind = 'deleted' AND zxid > $watermark AND since_ms = $since_ms
-        AND number BETWEEN {MIN_RECONCILED_NUMBER} AND {2 * MIN_RECONCILED_NUMBER - 1}
+    SELECT id: rowid, number: min(number) OVER (PARTITION BY kind)
+        + row_number() OVER (PARTITION BY kind ORDER BY if(kind = 'deleted', -1, 1) * strlen(parent))
+    FROM recent WHERE zxid > $watermark AND number BETWEEN {MIN_RECONCILED_NUMBER} AND {3 * MIN_RECONCILED_NUMBER - 1}
 ) AS ordered WHERE recent.rowid = id
 """
 
@@ -378,7 +378,7 @@ class Reconciler:
                 values = {"time_ms": request.time_ms, "gap_end_zxid": gap_end_zxid, "first_index": first_index}
                 first_index += self._record_differences(bounds, values, request.unlisted) + 1
             if interruption_zxid:
-                self._database.execute(_RENUMBER_DELETIONS, {"watermark": watermark_zxid, "since_ms": watermark_ms})
+                self._database.execute(_RENUMBER_ROWS, {"watermark": watermark_zxid})
             if not watermark_ms:  # The baseline has old times, but its retention period starts now.
                 self._database.execute("INSERT INTO progress VALUES (0, ?)", [request.time_ms])
             gap = Row(watermark_zxid, GAP_NUMBER, max(request.time_ms, watermark_ms), "gap", since_ms=watermark_ms)

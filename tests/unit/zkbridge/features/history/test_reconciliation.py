@@ -159,6 +159,18 @@ def test_deletions_on_both_sides_of_an_interruption_are_in_order(tmp_path: Path,
         ]
 
 
+@pytest.mark.parametrize("written", ["/a", "/a/b"])
+def test_creations_of_one_transaction_after_an_interruption_are_in_order(tmp_path: Path, written: str) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        for path in ("/a", "/a/b"):
+            history.write("created", path, version=0)
+        history.flush()
+        history.store.writer.append([Row(7, 0, START_MS, "data", parent_of(written), name_of(written), version=1)], 0)
+        reconcile(history, {"/a": make_znode(12), "/a/b": make_znode(12)}, 20)
+        rows = history.store.reader.read(ReadChanges("/", recursive=True, kind="created", after=(8, 0))).rows
+        assert [row.name for row in rows] == ["a", "b"]
+
+
 @pytest.mark.parametrize("written", ["/a/b", "/a/b/c"])
 def test_replacement_of_an_ancestor_bounds_the_deletions_on_both_sides_of_an_interruption(
     tmp_path: Path, written: str
