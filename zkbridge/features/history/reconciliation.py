@@ -287,7 +287,8 @@ FROM (
         arg_max({ACL_VERSION}, sort_key(zxid, number)) FILTER (kind IN ('created', 'acl')) AS last_aversion,
         arg_max(kind, sort_key(zxid, number)) FILTER (kind <> 'acl') AS kind
     FROM changes WHERE kind <> 'gap' AND zxid <= $zxid AND path_hash IN {{existing}} GROUP BY path_hash, parent, name
-) LEFT JOIN metadata USING (parent, name)
+) LEFT JOIN (SELECT * EXCLUDE (parent, name), id: md5_number(path(parent, name)) FROM metadata) AS metadata
+    ON id = md5_number(path(parent, name))
 WHERE kind <> 'deleted' AND (needs_acl OR '' IN (creation.acl, creation.znode_kind)) AND (metadata.acl IS NOT NULL
     OR path_hash NOT IN (SELECT path_hash FROM changes WHERE zxid > $zxid AND kind = 'deleted'))
     AND path_hash NOT IN (SELECT path_hash FROM changes WHERE zxid > $zxid AND kind = 'created')
