@@ -786,7 +786,7 @@ class ChangeRecorder:
         if self._state is RecordingState.COMPLETE:  # The stream has reconnected, and replays what was missing.
             return
         # The stream's rows from after a new gap would be mistaken for the next changes of the snapshot's znodes.
-        if not has_every_row or (self.has_gap and self._coverage.last_zxid > zxid):
+        if not has_every_row or (self.has_gap and self._coverage.after_zxid > zxid):
             self._begin_gap()
             return
         response = self._process.send(msgspec.structs.replace(request, unlisted=unlisted))
