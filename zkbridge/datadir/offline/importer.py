@@ -40,6 +40,10 @@ class ChangeImporter(ChangeRecorder):
         self.require_history()
         super()._prepare_query()
 
+    async def _limit_to_settled(self, request: messages.ReadChanges) -> messages.ReadChanges:
+        """Exclude nothing, because every imported row is final."""
+        return request
+
     def _create_producers(self, opened: asyncio.Future[messages.Response | None]) -> list[Coroutine[Any, Any, None]]:
         return [self._import(opened)]
 
