@@ -412,7 +412,7 @@ class ChangeRecorder:
             if _is_finding(change):
                 row = build_change_row(change, 0, znode, self._hidden)
                 # With the stream, a second creation of an unreadable znode would keep its place, and restrict the past.
-                may_be_known = row.readable or (row.readable is False and row.is_exact and self._stream is not None)
+                may_be_known = row.readable or (row.readable is False and row.is_exact and self._coverage.last_zxid)
                 self._add_finding(row, zxid if is_found_creation and may_be_known else 0)
                 continue
             if change.is_zxid_exact:
@@ -431,8 +431,7 @@ class ChangeRecorder:
         """Number and record a change that no event reported. A row without a time gets the current one.
 
         An earlier change is placed at the end of the history, with an estimated zxid, because clients that follow the
-        history would skip it. With the transaction stream, it keeps its place, like the others that an ACL concealed.
-        It does so also before the stream connects, or a child that is found later would precede its parent.
+        history would skip it. It keeps its place if the transaction stream can have recorded later changes of the znode.
 
         Args:
             czxid: For a creation, the czxid of a znode that the history may have already.
@@ -440,7 +439,7 @@ class ChangeRecorder:
         now_ms = int(self._clock())
         row = msgspec.structs.replace(row, time_ms=row.time_ms or now_ms)
         end_zxid = max(self._applied_zxid, self._exact_zxid)
-        if row.zxid < end_zxid and self._stream is None:
+        if self._coverage.last_zxid < row.zxid < end_zxid and not self._is_streaming:
             row = postpone(row, end_zxid, now_ms)
         self._buffer.take_number()  # For the deletion of a predecessor. See `ChangeWriter.omit_known_creations`.
         number = self._take_late_number() if row.zxid == self._reconciled_zxid else self._buffer.take_number()

@@ -29,6 +29,7 @@ from zkbridge.features.history.messages import (
     RowAcl,
     SessionEvent,
 )
+from zkbridge.features.history.rows import postpone
 from zkbridge.features.history.tree_at import format_hashes
 from zkbridge.features.history.values import HAS_DIGEST, MAX_INLINE_BYTES
 from zkbridge.model.znode import join, owner_of, parent_of
@@ -74,6 +75,12 @@ SELECT path(parent, name), max(zxid) FILTER (kind = 'created') AS czxid, max(zxi
     coalesce(arg_max(readable, sort_key(zxid, number)) FILTER (readable IS NOT NULL), true)
 FROM changes WHERE kind <> 'gap' AND {{paths}} GROUP BY parent, name
 HAVING czxid IS NOT NULL AND arg_max(kind, sort_key(zxid, number)) FILTER (kind <> 'acl') <> 'deleted'
+"""
+
+# Among the estimates, only a postponed row has the leader's time.
+_SELECT_POSTPONED_CREATIONS = """
+SELECT path(parent, name), max(zxid) FROM changes WHERE kind = 'created' AND {paths} GROUP BY parent, name
+HAVING arg_max(NOT is_exact AND leader_time_ms > 0, sort_key(zxid, number))
 """
 
 _SELECT_CONTAINERS_AND_TTLS = f"""
@@ -147,6 +154,27 @@ class ChangeWriter:
                 self._tables.advance_watermark(last_zxid, complete_until_ms)
             if resume_state is not None:
                 self._database.execute("UPDATE stream SET resume_state = ?, since_ms = ?", [resume_state, since_ms])
+
+    def place_after_parents(self, rows: list[Row], czxids: Mapping[int, int]) -> list[Row]:
+        """Postpone the creations in ``czxids`` that precede the postponed creation of their parent.
+
+        Such a znode would seem to have ended with the parent's predecessor. The stream leaves it at its czxid.
+        """
+        parents = {row.parent for row in rows if row.is_exact and row.number in czxids}
+        if not parents:
+            return rows
+        query = _SELECT_POSTPONED_CREATIONS.format(paths=_match_hashes([*parents]))
+        with translate_errors():
+            postponed = dict(self._database.execute(query).fetchall())
+        placed = []
+        for row in rows:
+            if row.number in czxids:
+                if row.is_exact and row.zxid < postponed.get(row.parent, 0):
+                    row = postpone(row, postponed[row.parent], row.time_ms)
+                if not row.is_exact:
+                    postponed[join(row.parent, row.name)] = row.zxid
+            placed.append(row)
+        return placed
 
     def omit_known_creations(self, rows: list[Row], czxids: Mapping[int, int]) -> list[Row]:
         """Drop the creations in ``czxids`` whose znodes the history has already, and keep only a change of their ACL.

@@ -226,7 +226,7 @@ def _receive_requests(source: BinaryIO, requests: RequestQueue) -> None:
 def _handle_write(store: ChangeStore, request: messages.WriteRequest) -> None:
     match request:
         case Append(rows, complete_until_ms, overwrite_from_zxid, session_events, resume_state, since_ms, czxids):
-            rows = store.writer.omit_known_creations(rows, czxids)
+            rows = store.writer.omit_known_creations(store.writer.place_after_parents(rows, czxids), czxids)
             store.writer.append(rows, complete_until_ms, overwrite_from_zxid, session_events, resume_state, since_ms)
         case SnapshotChunk():
             store.reconciler.stage_snapshot(request)

@@ -41,7 +41,7 @@ from zkbridge.storage.directory import StorageError
 class Harness:
     """Runs a recorder, and stands in for the recorder's mirror and transaction stream."""
 
-    def __init__(self, directory: Path, *, has_stream: bool = True) -> None:
+    def __init__(self, directory: Path) -> None:
         self.errors: list[ErrorInfo | None] = []
         self.now = 5.0
         self.tree = Tree()
@@ -58,7 +58,7 @@ class Harness:
             config,
             self.tree,
             mirror=self,
-            stream=self if has_stream else None,
+            stream=self,
             hidden=hidden,
             clock=lambda: self.now,
             session_name=lambda session: names.get(session, ""),
@@ -579,7 +579,7 @@ async def test_gap_ends_where_the_stream_resumes_although_the_mirror_reports_it_
 
 
 async def test_write_between_two_acl_changes_is_found_although_no_read_was_denied(tmp_path: Path) -> None:
-    harness = Harness(tmp_path, has_stream=False)
+    harness = Harness(tmp_path)
     await until(lambda: harness.is_complete() and harness.recorder._values._unreadable_cursor is None)
     harness.tree.apply({"/a": Znode(1, 3, ctime=1, mtime=5, version=1, aversion=2, data_length=3, data=b"new")}, 4)
     harness.recorder.on_changes([Change(1, 5.0, "acl", "/a", "0x4", is_zxid_exact=False, has_event=False)])
@@ -604,7 +604,7 @@ async def test_reconciliation_waits_for_a_stream_that_is_behind_the_tree(tmp_pat
 
 
 async def test_new_child_of_a_znode_that_is_deleted_while_private_is_deleted_too(tmp_path: Path) -> None:
-    harness = Harness(tmp_path, has_stream=False)
+    harness = Harness(tmp_path)
     await until(lambda: harness.is_complete() and harness.recorder._values._unreadable_cursor is None)
     harness.create("/a/child", 2, b"")
     harness.tree.apply({"/a": Znode(1, 1, is_unreadable=True), "/a/child": None}, 3)
@@ -616,7 +616,7 @@ async def test_new_child_of_a_znode_that_is_deleted_while_private_is_deleted_too
 
 
 async def test_concealed_deletion_is_found_although_the_parent_is_deleted_when_access_returns(tmp_path: Path) -> None:
-    harness = Harness(tmp_path, has_stream=False)
+    harness = Harness(tmp_path)
     await until(lambda: harness.is_complete() and harness.recorder._values._unreadable_cursor is None)
     harness.create("/a/b", 2, b"")
     harness.create("/a/b/c", 3, b"")
@@ -634,7 +634,7 @@ async def test_concealed_deletion_is_found_although_the_parent_is_deleted_when_a
 async def test_child_whose_event_is_dropped_ends_with_a_parent_that_was_deleted_without_an_event(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    harness = Harness(tmp_path, has_stream=False)
+    harness = Harness(tmp_path)
     await until(lambda: harness.is_complete() and harness.recorder._values._unreadable_cursor is None)
     harness.tree.apply({"/a": None})
     deletion = Change(1, 5.0, "deleted", "/a", "0x5", is_zxid_exact=False, has_event=False)
@@ -653,7 +653,7 @@ async def test_child_whose_event_is_dropped_ends_with_a_parent_that_was_deleted_
 async def test_znode_that_is_deleted_during_both_searches_gets_no_extra_deletion(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    harness = Harness(tmp_path, has_stream=False)
+    harness = Harness(tmp_path)
     values = harness.recorder._values
     await until(lambda: harness.is_complete() and values._unreadable_cursor is None)
     search = values._list_absent_descendants
@@ -685,6 +685,28 @@ async def test_private_znode_that_is_listed_again_is_not_restricted_from_its_cre
     harness.recorder.on_changes([Change(1, 5.0, "created", "/a", "0x1", inferred=True, has_event=False)])
     rows = (await harness.recorder.queries.read(ReadChanges("/a"))).rows
     assert [(row.kind, row.zxid) for row in rows if row.readable is False] == [("acl", 5)]
+    await harness.stop()
+
+
+@pytest.mark.parametrize("stream", ["never connected", "disconnected"])
+async def test_replacement_that_is_opened_without_the_stream_does_not_reveal_its_predecessor(
+    tmp_path: Path, stream: str
+) -> None:
+    harness = Harness(tmp_path)
+    recorder = harness.recorder
+    if stream == "disconnected":
+        recorder.on_transactions([TransactionGap(0, 1)], "", lambda acl: True)
+    await until(harness.is_complete)
+    harness.tree.apply({"/a": Znode(1, 1, is_unreadable=True)}, 6)
+    recorder.on_changes([Change(1, 5.0, "acl", "/a", "0x6", is_zxid_exact=False, has_event=False)])
+    recorder.flush()
+    harness.tree.apply({"/a": Znode(5, 5, ctime=5, mtime=5, aversion=1, data_length=3, data=b"new")}, 9)
+    deletion = Change(1, 5.0, "deleted", "/a", "0x5", is_zxid_exact=False, has_event=False)
+    recorder.on_changes([deletion, Change(1, 5.0, "created", "/a", "0x5", version=0, has_event=False)])
+    rows = (await recorder.queries.read(ReadChanges("/a"))).rows
+    values = {("/a", (row.zxid, row.number)): row.data for row in rows if row.data}
+    restricted = await VisibleHistory(recorder.queries, harness.tree).find_restricted(list(values))
+    assert [values[location] for location in restricted] == [b"old"]
     await harness.stop()
 
 
