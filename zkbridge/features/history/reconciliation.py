@@ -371,13 +371,14 @@ class Reconciler:
             watermark_zxid, watermark_ms = self._database.execute("FROM watermark").fetchall()[0]
             gap_end_zxid = request.zxid if request.gap_end_zxid is None else request.gap_end_zxid
             # An unfinished reconciliation has left rows in the middle of the gap. Each side needs its own comparison.
-            query = f"SELECT max(zxid) FROM changes WHERE zxid > {watermark_zxid:d} AND zxid <= {gap_end_zxid:d}"
+            query = f"""SELECT max(zxid) FROM changes
+                WHERE zxid > {watermark_zxid:d} AND zxid <= {gap_end_zxid:d} AND (kind <> 'acl' OR readable)"""
             interruption_zxid = query_int(self._database, query)
             first_index = request.time_ms % 100_000_000  # This keeps IDs unique to this bridge.
             for start_zxid in (watermark_zxid, *filter(None, [interruption_zxid])):
                 bounds = {"zxid": request.zxid, "since_ms": watermark_ms, "watermark": start_zxid}
                 values = {"time_ms": request.time_ms, "gap_end_zxid": gap_end_zxid, "first_index": first_index}
-                first_index += self._record_differences(bounds, values, request.unlisted) + 1
+                first_index += self._record_differences(bounds, values, request.unlisted, watermark_zxid) + 1
             if interruption_zxid:
                 self._database.execute(_RENUMBER_ROWS, {"watermark": watermark_zxid})
             if not watermark_ms:  # The baseline has old times, but its retention period starts now.
@@ -389,8 +390,13 @@ class Reconciler:
             self._tables.advance_watermark(request.zxid, request.time_ms)
         self._clear_snapshot()
 
-    def _record_differences(self, bounds: dict[str, int], values: dict[str, int], unlisted: Collection[Path]) -> int:
-        """Compare the snapshot with the history up to ``bounds["watermark"]``. Return the number of paths."""
+    def _record_differences(
+        self, bounds: dict[str, int], values: dict[str, int], unlisted: Collection[Path], complete_zxid: int
+    ) -> int:
+        """Compare the snapshot with the history up to ``bounds["watermark"]``. Return the number of paths.
+
+        Clients can have read the rows up to ``complete_zxid``, which is lower after an interruption.
+        """
         database = self._database
         for query in (_CREATE_LAST.format(existing=lifetimes.select_existing(bounds["watermark"])), _CREATE_NEXT):
             database.execute(query, {"watermark": bounds["watermark"]})
@@ -403,7 +409,7 @@ class Reconciler:
         if query_int(database, f"SELECT count(*) FROM comparison WHERE is_new AND czxid < {bounds['watermark']:d}"):
             database.execute(_POSTPONE_CONCEALED_CREATIONS, {"watermark": bounds["watermark"], "zxid": bounds["zxid"]})
         for select_rows in _SELECT_RECONCILED_ROWS:
-            database.execute(_INSERT_RECONCILED_ROWS.format(rows=select_rows), bounds)
+            database.execute(_INSERT_RECONCILED_ROWS.format(rows=select_rows), bounds | {"watermark": complete_zxid})
         path_count = query_int(database, "SELECT count(*) FROM comparison")
         database.execute("DROP TABLE last; DROP TABLE next; DROP TABLE comparison; DROP TABLE deletions")
         return path_count

@@ -171,6 +171,18 @@ def test_creations_of_one_transaction_after_an_interruption_are_in_order(tmp_pat
         assert [row.name for row in rows] == ["a", "b"]
 
 
+def test_replacement_between_two_interruptions_keeps_its_zxid(tmp_path: Path) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        for path in ("/a", "/b"):
+            history.write("created", path, version=0)
+        history.flush()
+        rows = [Row(zxid, 0, START_MS, "data", "/", name, version=1) for zxid, name in ((7, "a"), (15, "b"))]
+        history.store.writer.append(rows, 0)
+        reconcile(history, {"/a": Znode(12, 12, START_MS + 5, START_MS + 5), "/b": make_znode(2, 15, version=1)}, 20)
+        rows = history.store.reader.read(ReadChanges("/a", after=(8, 0))).rows
+        assert [(row.kind, row.zxid) for row in rows] == [("deleted", 12), ("created", 12)]
+
+
 @pytest.mark.parametrize("written", ["/a/b", "/a/b/c"])
 def test_replacement_of_an_ancestor_bounds_the_deletions_on_both_sides_of_an_interruption(
     tmp_path: Path, written: str
