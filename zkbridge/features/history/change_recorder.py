@@ -310,8 +310,9 @@ class ChangeRecorder:
         self._gap_acls = {} if self._state is RecordingState.COMPLETE else dict(gap.custom_acls or {})
         if gap.custom_acls is not None:
             metadata = build_metadata(gap, chroot)
-            private = [path[len(chroot) :] or "/" for path, state in gap.custom_acls.items() if not can_read(state.acl)]
-            self._pending_metadata = FillMetadata(gap.until_zxid, int(self._clock()), metadata, private)
+            self._pending_metadata = fill = FillMetadata(gap.until_zxid, int(self._clock()), metadata)
+            for path, state in gap.custom_acls.items():
+                (fill.public if can_read(state.acl) else fill.private).append(path[len(chroot) :] or "/")
 
     def _record_gap_restrictions(
         self, transaction: Transaction, chroot: Path, can_read: Callable[[tuple[AclEntry, ...]], bool]

@@ -284,13 +284,14 @@ class FillMetadata(msgspec.Struct, frozen=True, tag=True):
     """Set the ACLs and kinds of all znodes that existed after transaction ``zxid``.
 
     A znode that is not listed in ``metadata`` has had the open ACL (world:anyone) since it was created.
-    ``private`` lists the znodes that Zooscope may not read.
+    ``private`` lists the znodes that Zooscope may not read, and ``public`` those that it certainly may read.
     """
 
     zxid: int
     time_ms: int
     metadata: dict[Path, ZnodeMetadata]
     private: list[Path] = []
+    public: list[Path] = []
 
 
 class UnlistedRange(msgspec.Struct, frozen=True):

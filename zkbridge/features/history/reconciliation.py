@@ -52,6 +52,7 @@ _METADATA_COLUMNS = {
     "znode_kind": "VARCHAR",
     "ttl_ms": "BIGINT",
     "is_private": "BOOLEAN",
+    "is_public": "BOOLEAN",
 }
 
 _INSERT_SNAPSHOT = f"INSERT INTO snapshot {select_from_json(SNAPSHOT_COLUMNS)}"
@@ -278,13 +279,17 @@ CREATE OR REPLACE TEMP TABLE missing_metadata AS
 SELECT path_hash, parent, name, creation.zxid AS zxid, creation.number AS number,
     last_acl = '' OR last_aversion NOT IN (-1, coalesce(metadata.aversion, last_aversion)) AS needs_acl,
     row_number() OVER () AS row_index, coalesce(metadata.acl, $open) AS acl, coalesce(metadata.aversion, 0) AS aversion,
-    metadata.znode_kind AS znode_kind, metadata.ttl_ms AS ttl_ms
+    metadata.znode_kind AS znode_kind, metadata.ttl_ms AS ttl_ms,
+    -- Neither the watches nor the stream report an ACL that was relaxed just before the stream's start.
+    is_public AND NOT last_readable
+        AND path_hash NOT IN (SELECT path_hash FROM changes WHERE zxid > $zxid AND kind = 'acl') AS is_lifted
 FROM (
     SELECT path_hash, parent, name,
         arg_max(struct_pack(zxid, number, acl, znode_kind), sort_key(zxid, number))
             FILTER (kind = 'created') AS creation,
         arg_max(acl, sort_key(zxid, number)) FILTER (kind IN ('created', 'acl')) AS last_acl,
         arg_max({ACL_VERSION}, sort_key(zxid, number)) FILTER (kind IN ('created', 'acl')) AS last_aversion,
+        arg_max(readable, sort_key(zxid, number)) FILTER (readable IS NOT NULL) AS last_readable,
         arg_max(kind, sort_key(zxid, number)) FILTER (kind <> 'acl') AS kind
     FROM changes WHERE kind <> 'gap' AND zxid <= $zxid AND path_hash IN {{existing}} GROUP BY path_hash, parent, name
 ) LEFT JOIN (SELECT * EXCLUDE (parent, name), id: md5_number(path(parent, name)) FROM metadata) AS metadata
@@ -446,9 +451,10 @@ class Reconciler:
 
         An ACL with version 0 has never changed, so it is stored in the row for the znode's creation.
         """
-        private = set(request.private)
+        private, public = set(request.private), set(request.public)
         metadata = [
-            {"parent": parent_of(path), "name": name_of(path), "is_private": path in private}
+            {"parent": parent_of(path), "name": name_of(path)}
+            | {"is_private": path in private, "is_public": path in public}
             | msgspec.structs.asdict(znode_metadata)
             for path, znode_metadata in request.metadata.items()
         ]
@@ -475,7 +481,7 @@ class Reconciler:
             self._database.execute(
                 f"""INSERT INTO recent BY NAME SELECT {HASHES}, kind: 'acl', zxid: {request.zxid:d},
                     time_ms: {request.time_ms:d}, number: {GAP_NUMBER - 1} - row_index, is_exact: false,
-                    version: aversion, parent, name, acl
+                    version: aversion, parent, name, acl, readable: nullif(is_lifted, false)
                 FROM missing_metadata WHERE needs_acl AND aversion <> 0"""
             )
             self._database.execute(_INSERT_CONCEALED_RESTRICTIONS, {"zxid": request.zxid, "time_ms": request.time_ms})

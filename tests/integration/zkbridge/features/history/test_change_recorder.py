@@ -723,6 +723,26 @@ async def test_revealed_child_follows_a_parent_that_was_revealed_before_the_stre
     await harness.stop()
 
 
+@pytest.mark.parametrize("is_relaxed_later", [False, True], ids=["before the stream", "during the snapshot"])
+async def test_leaders_snapshot_lifts_a_restriction_whose_end_was_missed(
+    tmp_path: Path, is_relaxed_later: bool
+) -> None:
+    harness = Harness(tmp_path)
+    recorder = harness.recorder
+    await until(harness.is_complete)
+    harness.tree.apply({"/a": Znode(1, 1, is_unreadable=True)}, 2)
+    recorder.on_changes([Change(1, 5.0, "acl", "/a", "0x2", is_zxid_exact=False, has_event=False)])
+    harness.is_streaming = True
+    later = [Transaction(7, 5.0, 7, (Write("acl", "/a", 2, acl=OPEN_ACL),))] * is_relaxed_later
+    gap = TransactionGap(0, 5, custom_acls={"/a": AclState(OPEN_ACL, 2)})
+    recorder.on_transactions([gap, *later], "", lambda acl: True)
+    harness.tree.apply({"/a": Znode(1, 1, aversion=2)}, 7)
+    await until(lambda: recorder._pending_metadata is None)
+    rows = (await recorder.queries.read(ReadChanges("/a", kind="acl"))).rows
+    assert [row.zxid for row in rows if row.readable] == [7 if is_relaxed_later else 5]
+    await harness.stop()
+
+
 async def test_rows_after_the_leaders_snapshot_wait_for_its_acls_also_during_another_gap(tmp_path: Path) -> None:
     harness = Harness(tmp_path)
     recorder = harness.recorder
