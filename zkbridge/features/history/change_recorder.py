@@ -432,7 +432,7 @@ class ChangeRecorder:
         """Number and record a change that no event reported. A row without a time gets the current one.
 
         An earlier change is placed at the end of the history, with an estimated zxid, because clients that follow the
-        history would skip it. It keeps its place if the transaction stream can have recorded later changes of the znode.
+        history would skip it. It keeps its place if the stream can have recorded later changes of the znode.
 
         Args:
             czxid: For a creation, the czxid of a znode that the history may have already.
