@@ -755,8 +755,7 @@ class ChangeRecorder:
                 self.flush()  # The later changes show which parts of the metadata cannot be trusted.
                 metadata = self._pending_metadata
                 self._pending_metadata = None
-                # The server has the last word, because the learner cannot evaluate every ACL.
-                private = [path for path in metadata.private if path not in self._tree or path in self._tree.unreadable]
+                private = [path for path in metadata.private if not self._was_read_with(path, metadata)]
                 await self._process.request(msgspec.structs.replace(metadata, private=private))
                 self.note_missing_acl((0, 0))
             # Report recovery only after reconciliation, because reconciliation can fill the disk again.
@@ -764,6 +763,11 @@ class ChangeRecorder:
                 logger.info("history recording resumed")
                 self._process.report_recovery()
             await asyncio.sleep(aligned_delay(FLUSH_INTERVAL_SECONDS))
+
+    def _was_read_with(self, path: Path, fill: FillMetadata) -> bool:
+        """Return whether the server has allowed a read with this ACL, which the learner may have misjudged."""
+        znode, metadata = self._tree.get(path), fill.metadata.get(path)
+        return bool(znode and metadata and not znode.is_unreadable and znode.aversion == metadata.aversion)
 
     async def _reconcile(self) -> None:
         """Send a snapshot of the tree to the history process, which records where the history differs from it.

@@ -743,6 +743,21 @@ async def test_leaders_snapshot_lifts_a_restriction_whose_end_was_missed(
     await harness.stop()
 
 
+@pytest.mark.parametrize("aversion", [0, 1], ids=["read with this ACL", "changed since the read"])
+async def test_leaders_snapshot_restricts_a_znode_unless_the_server_has_allowed_the_read(
+    tmp_path: Path, aversion: int
+) -> None:
+    harness = Harness(tmp_path)
+    await until(harness.is_complete)
+    harness.is_streaming = True
+    gap = TransactionGap(0, 1, custom_acls={"/a": AclState((AclEntry("ip", "10.0.0.1", "r"),), aversion)})
+    harness.recorder.on_transactions([gap], "", lambda acl: False)
+    await until(lambda: harness.recorder._pending_metadata is None)
+    rows = (await harness.recorder.queries.read(ReadChanges("/a"))).rows
+    assert sum(row.readable is False for row in rows) == aversion
+    await harness.stop()
+
+
 async def test_rows_after_the_leaders_snapshot_wait_for_its_acls_also_during_another_gap(tmp_path: Path) -> None:
     harness = Harness(tmp_path)
     recorder = harness.recorder
