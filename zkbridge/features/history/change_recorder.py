@@ -752,20 +752,30 @@ class ChangeRecorder:
                 self._is_data_loss_accepted = False
             # Metadata can be filled in only after reconciliation has recorded the znodes that the metadata describes.
             if self._pending_metadata is not None and self._is_complete:
-                self.flush()  # The later changes show which parts of the metadata cannot be trusted.
-                metadata = self._pending_metadata
-                self._pending_metadata = None
-                private = [path for path in metadata.private if not self._was_read_with(path, metadata)]
-                await self._process.request(msgspec.structs.replace(metadata, private=private))
-                self.note_missing_acl((0, 0))
+                await self._fill_metadata(self._pending_metadata)
             # Report recovery only after reconciliation, because reconciliation can fill the disk again.
             if self._process.error is not None and not self._process.is_stalled:
                 logger.info("history recording resumed")
                 self._process.report_recovery()
             await asyncio.sleep(aligned_delay(FLUSH_INTERVAL_SECONDS))
 
+    async def _fill_metadata(self, fill: FillMetadata) -> None:
+        """Record the ACLs from the leader's snapshot. The server has the last word on which of them allow a read."""
+        # No watch reports an ACL change, so the tree can still have an earlier ACL.
+        outdated = [path for path in fill.public if path in self._tree]
+        outdated += [path for path in fill.private if path in self._tree and path not in self._tree.unreadable]
+        await self._mirror.recheck([path for path in outdated if not self._was_read_with(path, fill)])
+        if self._pending_metadata is not fill or not self._is_complete:
+            return
+        self.flush()  # The later changes show which parts of the metadata cannot be trusted.
+        self._pending_metadata = None
+        private = [path for path in fill.private if not self._was_read_with(path, fill)]
+        public = [path for path in fill.public if self._was_read_with(path, fill)]
+        await self._process.request(msgspec.structs.replace(fill, private=private, public=public))
+        self.note_missing_acl((0, 0))
+
     def _was_read_with(self, path: Path, fill: FillMetadata) -> bool:
-        """Return whether the server has allowed a read with this ACL, which the learner may have misjudged."""
+        """Return whether the server has allowed a read with the ACL in ``fill``."""
         znode, metadata = self._tree.get(path), fill.metadata.get(path)
         return bool(znode and metadata and not znode.is_unreadable and znode.aversion == metadata.aversion)
 

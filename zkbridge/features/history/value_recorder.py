@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from itertools import chain, islice
 from typing import Protocol
 
@@ -45,6 +45,8 @@ class RecordedMirror(ValueSource, Protocol):
     def current_as_of(self) -> Ms: ...
 
     async def wait_until_applied(self) -> None: ...
+
+    async def recheck(self, paths: Collection[Path]) -> bool: ...
 
 
 class Recording(Protocol):

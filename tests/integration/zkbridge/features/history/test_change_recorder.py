@@ -54,6 +54,7 @@ class Harness:
         self.is_live = True
         self.uses_stream = False
         self.complete_zxid = 0
+        self.unnoticed: dict[str, Znode] = {}  # Znodes with a new ACL that only a recheck finds.
         self.recorder = ChangeRecorder(
             config,
             self.tree,
@@ -75,6 +76,13 @@ class Harness:
 
     async def wait_until_applied(self) -> None:
         await asyncio.sleep(0)
+
+    async def recheck(self, paths: Sequence[str]) -> bool:
+        for path in self.unnoticed.keys() & paths:
+            self.tree.apply({path: self.unnoticed.pop(path)}, self.tree.zxid)
+            change = Change(1, self.now, "acl", path, hex(self.tree.zxid), is_zxid_exact=False, has_event=False)
+            self.recorder.on_changes([change])
+        return True
 
     def get_complete(self, path: str) -> Znode | None:
         return self.tree.get(path)
@@ -743,18 +751,49 @@ async def test_leaders_snapshot_lifts_a_restriction_whose_end_was_missed(
     await harness.stop()
 
 
-@pytest.mark.parametrize("aversion", [0, 1], ids=["read with this ACL", "changed since the read"])
-async def test_leaders_snapshot_restricts_a_znode_unless_the_server_has_allowed_the_read(
-    tmp_path: Path, aversion: int
+@pytest.mark.parametrize("is_unreadable", [False, True])
+async def test_server_decides_about_an_acl_that_changed_unnoticed_before_the_stream(
+    tmp_path: Path, is_unreadable: bool
 ) -> None:
     harness = Harness(tmp_path)
     await until(harness.is_complete)
     harness.is_streaming = True
-    gap = TransactionGap(0, 1, custom_acls={"/a": AclState((AclEntry("ip", "10.0.0.1", "r"),), aversion)})
-    harness.recorder.on_transactions([gap], "", lambda acl: False)
+    harness.unnoticed["/a"] = Znode(1, 1, aversion=1, is_unreadable=is_unreadable)
+    harness.tree.apply({}, 9)
+    gap = TransactionGap(0, 5, custom_acls={"/a": AclState((AclEntry("ip", "10.0.0.1", "r"),), 1)})
+    harness.recorder.on_transactions([gap, Transaction(9, 5.0, 7)], "", lambda acl: False)
     await until(lambda: harness.recorder._pending_metadata is None)
     rows = (await harness.recorder.queries.read(ReadChanges("/a"))).rows
-    assert sum(row.readable is False for row in rows) == aversion
+    assert any(row.readable is False for row in rows) == is_unreadable
+    await harness.stop()
+
+
+async def test_acl_that_changed_before_an_idle_stream_is_not_inserted_behind_a_follower(tmp_path: Path) -> None:
+    harness = Harness(tmp_path)
+    await until(harness.is_complete)
+    harness.is_streaming = True
+    harness.unnoticed["/a"] = Znode(1, 1, aversion=1)
+    gap = TransactionGap(0, 1, custom_acls={"/a": AclState(OPEN_ACL, 1)})
+    harness.recorder.on_transactions([gap], "", lambda acl: True)
+    await until(lambda: harness.recorder._pending_metadata is None)
+    followed = await harness.read_changes()
+    await harness.recheck(["/a"])
+    assert await harness.read_changes() == followed
+    await harness.stop()
+
+
+async def test_leaders_snapshot_of_a_deleted_successor_lifts_no_restriction(tmp_path: Path) -> None:
+    harness = Harness(tmp_path)
+    recorder = harness.recorder
+    await until(harness.is_complete)
+    harness.tree.apply({"/a": Znode(1, 1, is_unreadable=True)}, 2)
+    recorder.on_changes([Change(1, 5.0, "acl", "/a", "0x2", is_zxid_exact=False, has_event=False)])
+    harness.is_streaming = True
+    gap = TransactionGap(0, 5, custom_acls={"/a": AclState(OPEN_ACL, 1)})
+    recorder.on_transactions([gap, Transaction(7, 5.0, 7, (Write("deleted", "/a"),))], "", lambda acl: True)
+    harness.tree.apply({"/a": None}, 7)
+    await until(lambda: recorder._pending_metadata is None)
+    assert not any(row.readable for row in (await recorder.queries.read(ReadChanges("/a", kind="acl"))).rows)
     await harness.stop()
 
 
