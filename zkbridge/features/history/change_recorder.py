@@ -205,7 +205,7 @@ class ChangeRecorder:
         self._pending_metadata: FillMetadata | None = None
         # The ACLs in the leader's last snapshot, by absolute path, until the gap before it is reconciled.
         self._gap_acls: dict[Path, AclState] = {}
-        # The highest zxids of the recorded watch events: among the exact ones, and among the estimates.
+        # The highest zxids of the recorded watch events: the exact ones, and the estimates or postponed rows.
         self._exact_zxid = 0
         self._estimated_zxid = 0
         # The zxid of the tree after the last changes. Later events have higher zxids, or belong to a gap.
@@ -442,6 +442,7 @@ class ChangeRecorder:
         end_zxid = max(self._applied_zxid, self._exact_zxid)
         if self._coverage.last_zxid < row.zxid < end_zxid and not self._is_streaming:
             row = postpone(row, end_zxid, now_ms)
+            self._estimated_zxid = max(self._estimated_zxid, end_zxid)
         self._buffer.take_number()  # For the deletion of a predecessor. See `ChangeWriter.omit_known_creations`.
         number = self._take_late_number() if row.zxid == self._reconciled_zxid else self._buffer.take_number()
         row = msgspec.structs.replace(row, number=number)

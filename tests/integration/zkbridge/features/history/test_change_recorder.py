@@ -718,6 +718,20 @@ async def test_replacement_that_is_opened_without_the_stream_does_not_reveal_its
     await harness.stop()
 
 
+async def test_postponed_creation_is_not_lost_to_a_stream_that_starts_before_its_row(tmp_path: Path) -> None:
+    harness = Harness(tmp_path)
+    await until(harness.is_complete)
+    harness.create("/b", 10, b"")
+    harness.tree.apply({"/a/revealed": Znode(3, 3, ctime=5, mtime=5)}, 10)
+    harness.recorder.on_changes([Change(1, 5.0, "created", "/a/revealed", "0x3", inferred=True, has_event=False)])
+    harness.is_streaming = True
+    creation = Transaction(10, 5.0, 7, (Write("created", "/b"),))
+    harness.recorder.on_transactions([TransactionGap(0, 8), creation], "", lambda acl: True)
+    await until(harness.is_complete)
+    assert "revealed" in await list_new_rows(harness)
+    await harness.stop()
+
+
 async def test_revealed_child_follows_a_parent_that_was_revealed_before_the_stream_connected(tmp_path: Path) -> None:
     harness = Harness(tmp_path)
     await until(harness.is_complete)
