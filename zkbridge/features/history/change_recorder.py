@@ -312,7 +312,10 @@ class ChangeRecorder:
             metadata = build_metadata(gap, chroot)
             self._pending_metadata = fill = FillMetadata(gap.until_zxid, int(self._clock()), metadata)
             for path, state in gap.custom_acls.items():
-                (fill.public if can_read(state.acl) else fill.private).append(path[len(chroot) :] or "/")
+                if not can_read(state.acl):
+                    fill.private.append(path[len(chroot) :] or "/")
+                elif state.aversion:
+                    fill.public.append(path[len(chroot) :] or "/")
 
     def _record_gap_restrictions(
         self, transaction: Transaction, chroot: Path, can_read: Callable[[tuple[AclEntry, ...]], bool]

@@ -284,7 +284,7 @@ class FillMetadata(msgspec.Struct, frozen=True, tag=True):
     """Set the ACLs and kinds of all znodes that existed after transaction ``zxid``.
 
     A znode that is not listed in ``metadata`` has had the open ACL (world:anyone) since it was created.
-    ``private`` lists the znodes that Zooscope may not read, and ``public`` those that it certainly may read.
+    ``private`` lists the znodes that Zooscope may not read, and ``public`` those that a changed ACL lets it read.
     """
 
     zxid: int
