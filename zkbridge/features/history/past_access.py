@@ -214,9 +214,11 @@ def _decide(key: int, at: int, lifetime: _Lifetime, own: Sequence[_Period], abov
     is_deleted |= any(
         key < period.first and period.start <= at and (at < period.end or not period.is_lifted) for period in above
     )
+    # If a gap has concealed a replacement, the recorded creation is that of a predecessor. A write proves more.
+    starts = (lifetime.created, lifetime.written) if lifetime.written < lifetime.deleted else (lifetime.created,)
     unlisting = _find_period(above, key)
     return PastAccess(
-        shows_name=not is_deleted and _was_listable(above, lifetime.created, lifetime.deleted),
+        shows_name=not is_deleted and any(_was_listable(above, start, lifetime.deleted) for start in starts),
         shows_value=_was_listable(above, lifetime.written, lifetime.overwritten),
         shows_acl=_find_period((*own, *above), at) is None,
         is_restricted=bool(final),

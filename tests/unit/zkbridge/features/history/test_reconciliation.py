@@ -274,6 +274,23 @@ def test_write_in_a_gap_does_not_reveal_a_child_that_was_deleted_while_private(t
         assert (access.shows_name, access.shows_value) == (False, False)
 
 
+@pytest.mark.parametrize("is_opened", [False, True])
+def test_written_child_is_listed_with_its_parent_although_its_replacement_was_concealed(
+    tmp_path: Path, is_opened: bool
+) -> None:
+    with closing(SimulatedHistory(tmp_path)) as history:
+        history.write("created", "/a", readable=False)
+        history.write("created", "/a/child", readable=True)
+        history.write("deleted", "/a")
+        history.write("created", "/a", readable=False)
+        history.write("data", "/a/child", b"new")
+        history.write("acl", "/a", readable=is_opened)
+        history.flush()
+        request = ReadAccess([("/a/child", (2, 0)), ("/a/child", (5, 0))])
+        decisions = history.store.reader.read_access(request).rows
+        assert [access.shows_name for access in decisions] == [False, is_opened]
+
+
 def test_only_the_descendants_of_unreadable_znodes_are_spared(tmp_path: Path) -> None:
     parents = ["/a", "/a/b", "/a/c", "/a-b", "/a0"]
     with closing(SimulatedHistory(tmp_path)) as history:
