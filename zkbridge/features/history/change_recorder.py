@@ -282,6 +282,11 @@ class ChangeRecorder:
                 self._record_gap_restrictions(transaction, chroot, can_read)
             for row in build_transaction_rows(transaction, chroot, can_read, self._explain_withheld):
                 self._buffer_row(row)
+                # The mirror reports an opened znode later, and not the deletions of descendants that it has not read.
+                if row.kind == "deleted":
+                    self._values.note_deleted(join(row.parent, row.name))
+                elif row.kind == "acl" and (path := join(row.parent, row.name)) in self._tree.unreadable:
+                    self._values.note_revealed(path)
         self._switch_to_stream()  # The stream may have reconnected without anything to replay.
 
     def _on_stream_gap(

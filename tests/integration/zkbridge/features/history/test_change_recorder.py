@@ -639,6 +639,23 @@ async def test_concealed_deletion_is_found_although_the_parent_is_deleted_when_a
     await harness.stop()
 
 
+async def test_concealed_deletion_is_found_although_only_the_stream_reports_that_of_the_parent(tmp_path: Path) -> None:
+    harness = Harness(tmp_path)
+    await until(lambda: harness.is_complete() and harness.recorder._values._unreadable_cursor is None)
+    harness.create("/a/b", 2, b"")
+    harness.create("/a/b/c", 3, b"")
+    harness.tree.apply({"/a/b/c": None, "/a/b": None, "/a": Znode(1, 1, is_unreadable=True)}, 5)
+    harness.is_streaming = True
+    writes = (Write("acl", "/a", 2, acl=OPEN_ACL), Write("deleted", "/a/b"))
+    transactions = [Transaction(zxid, 5.0, 7, (write,)) for zxid, write in enumerate(writes, 6)]
+    harness.recorder.on_transactions([TransactionGap(0, 5), *transactions], "", lambda acl: True)
+    harness.tree.apply({"/a": Znode(1, 1, aversion=2)}, 7)
+    async with asyncio.timeout(TIMEOUT_SECONDS):
+        while not (await harness.recorder.queries.read(ReadChanges("/a/b/c", kind="deleted"))).rows:
+            pass
+    await harness.stop()
+
+
 async def test_child_whose_event_is_dropped_ends_with_a_parent_that_was_deleted_without_an_event(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
