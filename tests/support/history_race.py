@@ -18,8 +18,17 @@ from tests.support.racing_clients import OPEN_BRANCH, ROOT, VAULT_MARKER, Copied
 from tests.support.simulated_history import SimulatedHistory
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.features.history.change_tables import compact
-from zkbridge.features.history.messages import GAP_NUMBER, MIN_RECONCILED_NUMBER, ReadReach, ReadRowsToBackfill
-from zkbridge.model.znode import name_of, parent_of
+from zkbridge.features.history.messages import (
+    GAP_NUMBER,
+    MIN_RECONCILED_NUMBER,
+    ReadChanges,
+    ReadReach,
+    ReadRowsToBackfill,
+    Row,
+)
+from zkbridge.features.history.past_znodes import position_of
+from zkbridge.model.visibility import with_ancestors
+from zkbridge.model.znode import join, name_of, parent_of
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.editing import SubtreeEntry
 from zkbridge.protocol.history import PastChange
@@ -102,6 +111,8 @@ class HistoryRace:
         self._follower.cancel()  # Its polling would take most of the history process's time.
         await self._check_changes()
         await self._check_pauses("recorded", self.pauses)
+        if self.mismatches:
+            await self._print_rows_around(self.mismatches[0])
         async with self._stopped() as history:
             retention = history.store.retention
             retention._sort_recent(retention._database)
@@ -200,6 +211,22 @@ class HistoryRace:
                     return
 
     # Checking
+
+    async def _print_rows_around(self, mismatch: Mismatch) -> None:
+        """A race cannot be repeated, so print the unfiltered rows of the path and its ancestors."""
+        queries = self._bridge.features.history.change_recorder.queries
+        position = (int(mismatch.zxid, 16), GAP_NUMBER)
+        rows: list[Row] = []
+        for path in with_ancestors([mismatch.path]):
+            for query in (
+                ReadChanges(path, before=position, latest=True, limit=6),
+                ReadChanges(path, after=position, limit=2),
+            ):
+                rows += (await queries.read(query)).rows
+        for row in sorted(rows, key=position_of):
+            print(
+                f"{row.zxid:x}-{row.number:x} {row.kind} {join(row.parent, row.name)} {row.is_exact=} {row.readable=}"
+            )
 
     async def _read_changes(self, path: str, after: str) -> Any:
         page = await self._bridge.call("history.read", path=path, recursive=True, after=after, gaps=True, data=False)
