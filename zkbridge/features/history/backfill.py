@@ -17,7 +17,7 @@ import msgspec
 from zkbridge.features.history.messages import Row
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import PathFilter
-from zkbridge.model.znode import Znode, join
+from zkbridge.model.znode import Znode, join, name_of, parent_of
 
 # The values that one reconciliation adds may use at most this fraction of the disk budget. The first reconciliation
 # records the baseline, which is the whole tree as it was when the history began.
@@ -93,6 +93,12 @@ class RevealedValues:
                 added.append(self._charge(write, znode))
         return updated, added
 
+    def build_creation(self, path: str, znode: Znode) -> Row:
+        """Return an unnumbered row that adds a readable znode with its current value at the end of the history."""
+        row = Row(self._tree.zxid, 0, 0, "created", parent_of(path), name_of(path), version=znode.version)
+        row = msgspec.structs.replace(_describe(row, znode), is_exact=False, leader_time_ms=znode.ctime)
+        return self._charge(row, znode)
+
     def _charge(self, row: Row, znode: Znode) -> Row:
         if self._hidden.redacts(join(row.parent, row.name)):
             return msgspec.structs.replace(row, missing="was-redacted")
@@ -107,16 +113,15 @@ def _build_replacement(last_write: Row, znode: Znode) -> list[Row]:
     row = Row(znode.czxid, 0, max(last_write.time_ms, znode.ctime), "created", last_write.parent, last_write.name)
     return [
         msgspec.structs.replace(row, kind="deleted", is_exact=False),
-        msgspec.structs.replace(
-            row,
-            version=0,
-            session=znode.session,
-            znode_kind="ephemeral" if znode.session else "",
-            readable=True,
-            missing="overwritten",
-            aversion=znode.aversion,
-        ),
+        msgspec.structs.replace(_describe(row, znode), version=0, missing="overwritten"),
     ]
+
+
+def _describe(creation: Row, znode: Znode) -> Row:
+    kind = "ephemeral" if znode.session else ""
+    return msgspec.structs.replace(
+        creation, session=znode.session, znode_kind=kind, readable=True, aversion=znode.aversion
+    )
 
 
 async def fetch_values(rows: Sequence[Row], tree: Tree, source: ValueSource, hidden: PathFilter) -> list[Row]:

@@ -282,11 +282,6 @@ class ChangeRecorder:
                 self._record_gap_restrictions(transaction, chroot, can_read)
             for row in build_transaction_rows(transaction, chroot, can_read, self._explain_withheld):
                 self._buffer_row(row)
-                # The mirror reports an opened znode later, and not the deletions of descendants that it has not read.
-                if row.kind == "deleted":
-                    self._values.note_deleted(join(row.parent, row.name))
-                elif row.kind == "acl" and (path := join(row.parent, row.name)) in self._tree.unreadable:
-                    self._values.note_revealed(path)
         self._switch_to_stream()  # The stream may have reconnected without anything to replay.
 
     def _on_stream_gap(
@@ -411,8 +406,6 @@ class ChangeRecorder:
             # The mirror drops the late events of a descendant once a read has shown that its ancestor is gone.
             if is_found_creation or (change.kind == "deleted" and _is_finding(change)):
                 self._values.note_revealed(change.path)
-            elif change.kind == "deleted":
-                self._values.note_deleted(change.path)
             if change.kind in ("children", "gap") or self._coverage.includes(zxid, is_streaming):
                 continue
             # A later znode at the same path says nothing about this one, except for an ACL inferred from it.

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import threading
 from collections.abc import Callable, Mapping, Sequence
+from os.path import commonprefix
 
 import msgspec
 
@@ -30,8 +31,9 @@ from zkbridge.features.history.messages import (
     SessionEvent,
 )
 from zkbridge.features.history.rows import postpone
-from zkbridge.features.history.tree_at import format_hashes
+from zkbridge.features.history.tree_at import format_hashes, format_integers
 from zkbridge.features.history.values import HAS_DIGEST, MAX_INLINE_BYTES
+from zkbridge.model.visibility import ancestors
 from zkbridge.model.znode import join, owner_of, parent_of
 
 MAX_BACKFILL_ROWS = 2_000
@@ -81,6 +83,11 @@ HAVING czxid IS NOT NULL AND arg_max(kind, sort_key(zxid, number)) FILTER (kind 
 _SELECT_POSTPONED_CREATIONS = """
 SELECT path(parent, name), max(zxid) FROM changes WHERE kind = 'created' AND {paths} GROUP BY parent, name
 HAVING arg_max(NOT is_exact AND leader_time_ms > 0, sort_key(zxid, number))
+"""
+
+_SELECT_PARENTS = f"""
+SELECT DISTINCT parent_hash, parent FROM changes
+WHERE starts_with(parent, ?) AND path_hash IN {lifetimes.select_existing(LAST_POSITION[0])}
 """
 
 _SELECT_CONTAINERS_AND_TTLS = f"""
@@ -239,9 +246,23 @@ class ChangeWriter:
     def read_unreadable_writes(self, after: Position) -> ChangePage:
         return self._read_current_writes("missing = 'was-unreadable'", after)
 
-    def read_child_writes(self, parents: Sequence[str], after: Position) -> ChangePage:
+    def read_parent_hashes(self, roots: frozenset[str]) -> list[int]:
+        """This scans the history, unless the roots have never had children. It may run in another thread."""
+        with translate_errors(), contextlib.closing(self._database.cursor()) as database:
+            query = f"SELECT 1 FROM changes WHERE parent_hash IN ({format_hashes(roots)}) LIMIT 1"
+            if not database.execute(query).fetchall():
+                return []
+            # In SQL, a join by prefix takes quadratic time, or too much memory if the paths are long.
+            result = database.execute(_SELECT_PARENTS, [commonprefix([*roots])])
+            return sorted(
+                parent_hash
+                for parent_hash, parent in iter(result.fetchone, None)
+                if parent in roots or not roots.isdisjoint(ancestors(parent))
+            )
+
+    def read_child_writes(self, parent_hashes: Sequence[int], after: Position) -> ChangePage:
         """Also return the children of other znodes with the same hashes."""
-        return self._read_current_writes(f"parent_hash IN ({format_hashes(parents)})", after)
+        return self._read_current_writes(f"parent_hash IN ({format_integers(parent_hashes, 'UINTEGER')})", after)
 
     def _read_current_writes(self, where: str, after: Position) -> ChangePage:
         where = _match_current(f"{where} AND sort_key(zxid, number) > sort_key{after}")

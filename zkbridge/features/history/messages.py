@@ -214,10 +214,22 @@ class ReadUnreadableWrites(msgspec.Struct, frozen=True, tag=True):
     after: Position
 
 
-class ReadChildWrites(msgspec.Struct, frozen=True, tag=True):
-    """Like `ReadLastWrites`, for a page of the children of these znodes, in order of position."""
+class ReadParentHashes(msgspec.Struct, frozen=True, tag=True):
+    """Find the parents of the existing znodes under these paths, even if the parents are recorded as deleted."""
 
-    parents: list[Path]
+    roots: frozenset[Path]
+
+
+class ParentHashes(msgspec.Struct, frozen=True, tag=True):
+    """The response to `ReadParentHashes`. It can include parents that no longer have children."""
+
+    hashes: list[int]
+
+
+class ReadChildWrites(msgspec.Struct, frozen=True, tag=True):
+    """Like `ReadLastWrites`, for a page of the children of these parents, in order of position."""
+
+    parent_hashes: list[int]
     after: Position
 
 
@@ -519,6 +531,7 @@ Request = (
     | ReadLastWrites
     | CountRecordedValues
     | ReadUnreadableWrites
+    | ReadParentHashes
     | ReadChildWrites
     | ReadChanges
     | ScanChanges
@@ -546,6 +559,7 @@ SlowRequest = (
     | ReadSessions
     | ReadTreeAndChanges
     | ReadMissingAcls
+    | ReadParentHashes
     | ReadUndoable
     | ReadDeletedValues
 )
@@ -915,13 +929,21 @@ Response = (
     | DeletedValues
     | MissingAcls
     | MissingAclsOf
+    | ParentHashes
     | ValueCount
     | Failed
     | QueryFailed
 )
 
 SlowResponse = (
-    ScannedChanges | WriteStats | SessionList | TreeAndChanges | MissingAcls | UndoableChanges | DeletedValues
+    ScannedChanges
+    | WriteStats
+    | SessionList
+    | TreeAndChanges
+    | MissingAcls
+    | ParentHashes
+    | UndoableChanges
+    | DeletedValues
 )
 
 request_decoder: msgspec.msgpack.Decoder[Request] = msgspec.msgpack.Decoder(Request)

@@ -254,6 +254,8 @@ def _handle_slow_read(store: ChangeStore, request: messages.SlowRequest) -> mess
             return store.reader.read_tree_and_changes(request)
         case ReadMissingAcls():
             return store.reader.read_missing_acls(request)
+        case messages.ReadParentHashes(roots):
+            return messages.ParentHashes(store.writer.read_parent_hashes(roots))
         case messages.ReadUndoable():
             return store.reader.read_undoable(request)
         case messages.ReadDeletedValues():
@@ -272,8 +274,8 @@ def _handle_read(store: ChangeStore, request: messages.Request) -> messages.Resp
             return messages.ValueCount(store.writer.count_recorded_values(paths))
         case messages.ReadUnreadableWrites(after):
             return store.writer.read_unreadable_writes(after)
-        case messages.ReadChildWrites(parents, after):
-            return store.writer.read_child_writes(parents, after)
+        case messages.ReadChildWrites(parent_hashes, after):
+            return store.writer.read_child_writes(parent_hashes, after)
         case ReadMissingAclsOf():
             return store.reader.read_missing_acls_of(request)
         case ReadChanges():

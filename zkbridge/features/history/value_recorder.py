@@ -5,20 +5,29 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Collection, Iterable, Sequence
 from itertools import chain, islice
-from typing import Protocol
+from typing import Protocol, TypeVar
 
 from zkbridge.features.history import messages
 from zkbridge.features.history.backfill import RevealedValues, ValueSource, fetch_values
 from zkbridge.features.history.messages import (
+    LAST_POSITION,
     MAX_WRITES_PAGE_ROWS,
+    AccessList,
     ChangePage,
     FillValues,
+    Location,
+    ParentHashes,
+    Position,
     ReadChildWrites,
+    ReadLastWrites,
+    ReadParentHashes,
     ReadRowsToBackfill,
+    ReadUnreadableWrites,
     Row,
 )
 from zkbridge.features.history.process_client import ProcessClient
 from zkbridge.features.history.rows import is_recordable
+from zkbridge.features.history.visible_history import build_access_request, locate_row
 from zkbridge.mirror.tree import Difference, Tree
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.visibility import ancestors
@@ -30,6 +39,12 @@ from zkbridge.zookeeper.session import ZooKeeperError
 MAX_REVEALED_PATHS = 100_000
 MAX_PAGE_PATHS = 2_000
 BACKFILL_INTERVAL_SECONDS = 0.5
+
+_ResponseT = TypeVar("_ResponseT")
+
+
+class _InterruptedError(Exception):
+    """The history and the tree cannot be compared right now."""
 
 
 class RecordedMirror(ValueSource, Protocol):
@@ -87,10 +102,9 @@ class ValueRecorder:
         self._hidden = hidden
         self._backfill_due = asyncio.Event()
         self._revealed = RevealedValues(tree, hidden, config.max_bytes * CHANGES_BUDGET_RATIO)
-        # The znodes that may have become readable, and how far a check of all others has come. None means done.
+        # The subtrees that may have become readable, and how far a check of all others has come. None means done.
         self._revealed_paths: set[Path] = set()
-        self._unreadable_cursor: messages.Position | None = (-1, 0)
-        self._paths_in_progress: set[Path] = set()
+        self._unreadable_cursor: Position | None = (-1, 0)
         tree.observers.append(self._on_differences)
 
     def wake(self) -> None:
@@ -102,19 +116,12 @@ class ValueRecorder:
         self._backfill_due.set()
 
     def note_revealed(self, path: Path) -> None:
+        """Schedule a comparison of a subtree with the history, because an ACL may have concealed changes in it."""
         if len(self._revealed_paths) >= MAX_REVEALED_PATHS:
             self._unreadable_cursor = (-1, 0)
-        elif self._config and is_recordable(path):
+        elif self._config and is_recordable(path) and self._revealed_paths.isdisjoint(ancestors(path)):
             self._revealed_paths.add(path)
         self._backfill_due.set()
-
-    def note_deleted(self, path: Path) -> None:
-        """Check a deleted znode's descendants too, if the search from a revealed ancestor would now miss them."""
-        revealed, in_progress = self._revealed_paths, self._paths_in_progress
-        if not (revealed or in_progress) or not is_recordable(path):
-            return
-        if any(ancestor in revealed or ancestor in in_progress for ancestor in ancestors(path)):
-            self.note_revealed(path)
 
     def _on_differences(self, differences: Sequence[Difference] | None) -> None:
         for difference in differences or ():
@@ -142,73 +149,121 @@ class ValueRecorder:
             await asyncio.sleep(BACKFILL_INTERVAL_SECONDS)
 
     async def _mark_revealed_page(self) -> bool:
-        """Mark a page of the values that have become readable as pending. Return whether another one is waiting."""
+        """Record a page of what has become readable, with pending values. Return whether another one is waiting."""
         cursor = self._unreadable_cursor
         if cursor is None and not self._revealed_paths:
             return False
         self._backfill_due.set()
-        if not self._recording.is_current:
-            return False
-        generation, settled_zxid = self._tree.generation, self._tree.zxid
-        paths = list(islice(self._revealed_paths, MAX_PAGE_PATHS))
-        self._revealed_paths.difference_update(paths)
-        self._paths_in_progress = set(paths)
+        unvisited = list(islice(self._revealed_paths, MAX_PAGE_PATHS))
+        self._revealed_paths.difference_update(unvisited)
         try:
-            # The creations of the znodes that an ACL has concealed may not have been stored yet.
-            await self._recording.wait_until_settled()
-            self._recording.flush()
-            # Nor may the deletions of the znodes that are absent now, although they have been received.
-            absent = await self._list_absent_descendants(paths)
-            await self._recording.wait_until_settled()
-            self._recording.flush()
-            if absent:
-                absent &= await self._list_absent_descendants(paths)
-        finally:
-            self._paths_in_progress = set()
-        request = messages.ReadUnreadableWrites(cursor) if cursor and not paths else messages.ReadLastWrites(paths)
-        page = await self._process.request(request)
-        if not isinstance(page, ChangePage) or not self._recording.is_current or generation != self._tree.generation:
-            self._revealed_paths.update(paths)
+            if unvisited:
+                await self._record_missed_deletions(unvisited)
+            elif cursor is not None:
+                await self._record_unreadable_page(cursor)
+            while paths := unvisited[-MAX_PAGE_PATHS:]:
+                await self._record_living_znodes(paths)
+                children = (join(path, name) for path in paths for name in self._tree.names(path))
+                unvisited[-MAX_PAGE_PATHS:] = filter(is_recordable, children)
+        except _InterruptedError:
+            for path in unvisited:
+                self.note_revealed(path)
             return False
-        if not paths and self._unreadable_cursor == cursor:
-            self._unreadable_cursor = (page.rows[-1].zxid, page.rows[-1].number) if page.rows else None
-        updated, added = self._revealed.find(page.rows, lambda zxid: self._was_missed(zxid, settled_zxid))
-        self._recording.add_findings([*self._build_missed_deletions(absent), *added])
+        return len(self._revealed_paths) >= MAX_PAGE_PATHS or self._unreadable_cursor is not None
+
+    async def _record_unreadable_page(self, cursor: Position) -> None:
+        generation, settled_zxid = self._tree.generation, self._tree.zxid
+        await self._settle(generation)
+        rows = (await self._read(ReadUnreadableWrites(cursor), ChangePage, generation)).rows
+        if self._unreadable_cursor == cursor:
+            self._unreadable_cursor = (rows[-1].zxid, rows[-1].number) if rows else None
+        await self._record_missed_writes(rows, settled_zxid)
+
+    async def _record_missed_writes(self, last_writes: Sequence[Row], settled_zxid: int) -> None:
+        updated, added = self._revealed.find(last_writes, lambda zxid: self._was_missed(zxid, settled_zxid))
+        self._recording.add_findings(added)
         if updated:
             await self._process.request(FillValues(updated))
-        return len(self._revealed_paths) >= MAX_PAGE_PATHS or self._unreadable_cursor is not None
+
+    async def _record_living_znodes(self, paths: Sequence[Path]) -> None:
+        """Make the end of the history show these znodes as the tree has them, if they are readable."""
+        tree = self._tree
+        generation, settled_zxid = tree.generation, tree.zxid
+        czxids = {path: znode.czxid for path in paths if (znode := tree.get(path)) and not znode.is_unreadable}
+        if not czxids:
+            return
+        await self._settle(generation)
+        rows = (await self._read(ReadLastWrites([*czxids]), ChangePage, generation)).rows
+        # A znode whose last write precedes the finding of an ancestor's replacement seems to have ended with it.
+        request = build_access_request([*map(locate_row, rows)], tree, LAST_POSITION)
+        access = (await self._read(request, AccessList, generation)).rows
+        shown = {join(row.parent, row.name): row for row, each in zip(rows, access, strict=True) if each.shows_name}
+        missing = [path for path in czxids.keys() - shown.keys() if self._was_missed(czxids[path], settled_zxid)]
+        if missing:
+            await self._settle(generation)  # The stream's deletions reach the history before the tree.
+            self._recording.add_findings(
+                self._revealed.build_creation(path, znode)
+                for path in sorted(missing, key=len)
+                if (znode := tree.get(path)) and znode.czxid == czxids[path] and not znode.is_unreadable
+            )
+        await self._record_missed_writes([*shown.values()], settled_zxid)
+
+    async def _record_missed_deletions(self, roots: Sequence[Path]) -> None:
+        """Record the deletions of the descendants that only the history has, children first."""
+        generation = self._tree.generation
+        # The creations of the znodes that an ACL has concealed may not have been stored yet.
+        await self._settle(generation)
+        request = ReadParentHashes(frozenset(filter(self._is_listed, roots)))
+        parent_hashes = (await self._read(request, ParentHashes, generation)).hashes
+        absent = await self._list_absent_children(parent_hashes, generation)
+        if not absent:
+            return
+        # Nor may the deletions of the znodes that are absent now, although they have been received.
+        await self._settle(generation)
+        absent &= await self._list_absent_children(parent_hashes, generation)
+        gone = sorted(filter(self._is_gone, (path for path, _ in absent)), key=len, reverse=True)
+        self._recording.add_findings(
+            Row(self._tree.zxid, 0, 0, "deleted", parent_of(path), name_of(path), is_exact=False) for path in gone
+        )
+
+    async def _list_absent_children(self, parent_hashes: list[int], generation: int) -> set[Location]:
+        """Return the last writes of the children that only the history has."""
+        absent: set[Location] = set()
+        for start in range(0, len(parent_hashes), MAX_PAGE_PATHS):
+            after = (-1, 0)
+            while True:
+                request = ReadChildWrites(parent_hashes[start : start + MAX_PAGE_PATHS], after)
+                rows = (await self._read(request, ChangePage, generation)).rows
+                missed = (locate_row(row) for row in rows if self._was_missed(row.zxid, self._tree.zxid))
+                absent.update(write for write in missed if self._is_gone(write[0]))
+                if len(rows) < MAX_WRITES_PAGE_ROWS:
+                    break
+                after = rows[-1].zxid, rows[-1].number
+        return absent
+
+    async def _settle(self, generation: int) -> None:
+        """Store every change that the mirror has received."""
+        self._require_current(generation)
+        await self._recording.wait_until_settled()
+        self._require_current(generation)
+        self._recording.flush()
+
+    async def _read(self, request: messages.Request, response_type: type[_ResponseT], generation: int) -> _ResponseT:
+        response = await self._process.request(request)
+        if not isinstance(response, response_type):
+            raise _InterruptedError
+        self._require_current(generation)
+        return response
+
+    def _require_current(self, generation: int) -> None:
+        if generation != self._tree.generation or not self._recording.is_current:
+            raise _InterruptedError
 
     def _was_missed(self, zxid: int, settled_zxid: int) -> bool:
         return zxid <= settled_zxid and not self._recording.is_from_stream(zxid)
 
-    async def _list_absent_descendants(self, roots: list[Path]) -> set[messages.Location]:
-        """Return the last writes of the descendants that only the history has. No event reported their deletion."""
-        absent: set[messages.Location] = set()
-        visited = set(roots)
-        unvisited = list(filter(self._is_listed, roots))
-        while parents := unvisited[-MAX_PAGE_PATHS:]:
-            del unvisited[-MAX_PAGE_PATHS:]
-            after = (-1, 0)
-            while isinstance(page := await self._process.request(ReadChildWrites(parents, after)), ChangePage):
-                for row in page.rows:
-                    path = join(row.parent, row.name)
-                    if path not in self._tree and self._was_missed(row.zxid, self._tree.zxid):
-                        absent.add((path, (row.zxid, row.number)))
-                    if path not in visited and self._is_listed(path):
-                        visited.add(path)
-                        unvisited.append(path)
-                if len(page.rows) < MAX_WRITES_PAGE_ROWS:
-                    break
-                after = page.rows[-1].zxid, page.rows[-1].number
-        return absent
-
-    def _build_missed_deletions(self, absent: set[messages.Location]) -> list[Row]:
-        """Return rows for the znodes that are certainly gone, children first."""
-        gone = (path for path, _ in absent if path not in self._tree and self._is_listed(parent_of(path)))
-        return [
-            Row(self._tree.zxid, 0, 0, "deleted", parent_of(path), name_of(path), is_exact=False)
-            for path in sorted(gone, key=len, reverse=True)
-        ]
+    def _is_gone(self, path: Path) -> bool:
+        return path not in self._tree and self._is_listed(parent_of(path))
 
     def _is_listed(self, path: Path) -> bool:
         """Return whether the tree has all children of a path. If they are still being read, try again later."""

@@ -181,10 +181,15 @@ class VisibleHistory:
         rows = list(locations)
         if not rows:
             return []
-        tree = self._tree
-        czxids = {path: znode.czxid for path in with_ancestors(path for path, _ in rows) if (znode := tree.get(path))}
-        unreadable = frozenset(path for path in czxids if path in tree.unreadable)
-        return (await self._queries.read_access(messages.ReadAccess(rows, unreadable, czxids, before, at_ms))).rows
+        return (await self._queries.read_access(build_access_request(rows, self._tree, before, at_ms))).rows
+
+
+def build_access_request(
+    rows: list[Location], tree: Tree, before: Position | None, at_ms: int | None = None
+) -> messages.ReadAccess:
+    czxids = {path: znode.czxid for path in with_ancestors(path for path, _ in rows) if (znode := tree.get(path))}
+    unreadable = frozenset(path for path in czxids if path in tree.unreadable)
+    return messages.ReadAccess(rows, unreadable, czxids, before, at_ms)
 
 
 def locate_row(row: Row) -> Location:

@@ -25,7 +25,15 @@ from zkbridge.features.history import change_recorder, process_client, row_buffe
 from zkbridge.features.history.change_recorder import ChangeRecorder, RecordingState
 from zkbridge.features.history.change_store import ChangeStore
 from zkbridge.features.history.change_tables import CHANGES_FILE
-from zkbridge.features.history.messages import GAP_NUMBER, ReadChanges, ReadSessions, ReadSubtree, Row, Setup
+from zkbridge.features.history.messages import (
+    GAP_NUMBER,
+    ReadChanges,
+    ReadLastWrites,
+    ReadSessions,
+    ReadSubtree,
+    Row,
+    Setup,
+)
 from zkbridge.features.history.visible_history import VisibleHistory
 from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.hidden import PathFilter
@@ -656,6 +664,95 @@ async def test_concealed_deletion_is_found_although_only_the_stream_reports_that
     await harness.stop()
 
 
+async def read_last_tree(harness: Harness) -> dict[str, bytes | None]:
+    """Compare the revealed subtrees, fetch their values, and return what the end of the history shows under /a."""
+    await harness.recorder._values._mark_revealed_page()
+    await harness.wait_for_backfill()
+    query = ReadSubtree("/a", (harness.tree.zxid + 1, 0))
+    past = await VisibleHistory(harness.recorder.queries, harness.tree).read_subtree(query)
+    return {znode.path: znode.data for znode in past.znodes}
+
+
+@pytest.mark.parametrize("depth", [1, 2])
+async def test_concealed_deletion_under_deleted_ancestors_is_found_after_a_second_restriction(
+    tmp_path: Path, depth: int
+) -> None:
+    harness = Harness(tmp_path)
+    await until(lambda: harness.is_complete() and harness.recorder._values._unreadable_cursor is None)
+    public = harness.tree.get("/a")
+    private = Znode(1, 1, is_unreadable=True)
+    paths = ["/a" + "/b" * level for level in range(1, depth + 2)]
+    for zxid, path in enumerate(paths, 2):
+        harness.create(path, zxid, b"")
+    harness.tree.apply({"/a": private, "/a/b": None}, 6)
+    harness.tree.apply({"/a": public}, 9)
+    harness.recorder.on_changes([Change(1, 5.0, "deleted", path, "0x9") for path in reversed(paths[:-1])])
+    harness.tree.apply({"/a": private}, 10)
+    await harness.recorder._values._mark_revealed_page()
+    harness.tree.apply({"/a": public}, 11)
+    assert await read_last_tree(harness) == {"/a": b"old"}
+    await harness.stop()
+
+
+async def test_child_whose_event_precedes_the_finding_of_its_parent_stays_in_the_past_tree(tmp_path: Path) -> None:
+    harness = Harness(tmp_path)
+    await until(lambda: harness.is_complete() and harness.recorder._values._unreadable_cursor is None)
+    harness.tree.apply({"/a": Znode(1, 1, is_unreadable=True)}, 2)
+    harness.recorder.on_changes([Change(1, 5.0, "acl", "/a", "0x2", is_zxid_exact=False, has_event=False)])
+    harness.recorder.flush()
+    harness.tree.apply({"/a": Znode(4, 4, ctime=5, mtime=5, data_length=3, data=b"new")}, 5)
+    harness.create("/a/child", 6, b"child")
+    harness.recorder.on_changes([Change(1, 5.0, "created", "/a", "0x4", version=0, inferred=True, has_event=False)])
+    assert await read_last_tree(harness) == {"/a": b"new", "/a/child": b"child"}
+    await harness.stop()
+
+
+@pytest.mark.parametrize("missed", ["write", "creation"])
+async def test_descendant_of_a_revealed_znode_gets_its_value_without_a_finding_of_its_own(
+    tmp_path: Path, missed: str
+) -> None:
+    harness = Harness(tmp_path)
+    await until(lambda: harness.is_complete() and harness.recorder._values._unreadable_cursor is None)
+    harness.create("/a/b", 2, b"")
+    if missed == "write":
+        harness.create("/a/b/c", 3, b"old")
+    public = harness.tree.get("/a")
+    harness.tree.apply({"/a": Znode(1, 1, is_unreadable=True)}, 4)
+    harness.tree.apply(
+        {"/a": public, "/a/b/c": Znode(3, 5, ctime=5, mtime=5, version=1, data_length=3, data=b"new")}, 6
+    )
+    assert await read_last_tree(harness) == {"/a": b"old", "/a/b": b"", "/a/b/c": b"new"}
+    await harness.stop()
+
+
+async def test_revealed_znode_that_the_stream_has_just_deleted_is_not_created_again(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    harness = Harness(tmp_path)
+    recorder = harness.recorder
+    await until(lambda: harness.is_complete() and recorder._values._unreadable_cursor is None)
+    harness.is_streaming = True
+    recorder.on_transactions([TransactionGap(0, 1)], "", lambda acl: True)
+    request = recorder._process.request
+
+    async def apply_deletion() -> None:
+        harness.tree.apply({"/a": None}, 2)
+
+    async def request_after_a_deletion(message: Any) -> object:
+        if isinstance(message, ReadLastWrites):
+            recorder.on_transactions([Transaction(2, 5.0, 7, (Write("deleted", "/a"),))], "", lambda acl: True)
+            recorder.flush()
+            monkeypatch.setattr(harness, "wait_until_applied", apply_deletion)
+        return await request(message)
+
+    monkeypatch.setattr(recorder._process, "request", request_after_a_deletion)
+    recorder._values._revealed_paths.add("/a")
+    await recorder._values._mark_revealed_page()
+    rows = (await recorder.queries.read(ReadChanges("/a"))).rows
+    assert [row.kind for row in rows if row.kind != "gap"] == ["created", "deleted"]
+    await harness.stop()
+
+
 async def test_child_whose_event_is_dropped_ends_with_a_parent_that_was_deleted_without_an_event(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -681,17 +778,18 @@ async def test_znode_that_is_deleted_during_both_searches_gets_no_extra_deletion
     harness = Harness(tmp_path)
     values = harness.recorder._values
     await until(lambda: harness.is_complete() and values._unreadable_cursor is None)
-    search = values._list_absent_descendants
+    search = values._list_absent_children
+    harness.create("/a/other", 2, b"")
 
-    async def search_during_a_deletion(roots: list[str]) -> object:
+    async def search_during_a_deletion(*arguments: Any) -> object:
         zxid = harness.tree.zxid + 2
         harness.create("/a/leader", zxid - 1, b"")
         harness.recorder.flush()
         harness.tree.apply({"/a/leader": None}, zxid)
         harness.recorder.on_changes([Change(zxid, 5.0, "deleted", "/a/leader", hex(zxid))])
-        return await search(roots)
+        return await search(*arguments)
 
-    monkeypatch.setattr(values, "_list_absent_descendants", search_during_a_deletion)
+    monkeypatch.setattr(values, "_list_absent_children", search_during_a_deletion)
     values._revealed_paths.add("/a")
     await values._mark_revealed_page()
     rows = (await harness.recorder.queries.read(ReadChanges("/a/leader"))).rows
