@@ -96,7 +96,8 @@ class RevealedValues:
     def build_creation(self, path: str, znode: Znode) -> Row:
         """Return an unnumbered row that adds a readable znode with its current value at the end of the history."""
         row = Row(self._tree.zxid, 0, 0, "created", parent_of(path), name_of(path), version=znode.version)
-        row = msgspec.structs.replace(_describe(row, znode), is_exact=False, leader_time_ms=znode.ctime)
+        # The stream can have recorded a restriction that the tree lacks, and this row must not end it.
+        row = msgspec.structs.replace(_describe(row, znode), is_exact=False, leader_time_ms=znode.ctime, readable=None)
         return self._charge(row, znode)
 
     def _charge(self, row: Row, znode: Znode) -> Row:

@@ -61,6 +61,8 @@ class RecordedMirror(ValueSource, Protocol):
 
     async def wait_until_applied(self) -> None: ...
 
+    async def catch_up(self) -> None: ...
+
     async def recheck(self, paths: Collection[Path]) -> bool: ...
 
 
@@ -150,8 +152,7 @@ class ValueRecorder:
 
     async def _mark_revealed_page(self) -> bool:
         """Record a page of what has become readable, with pending values. Return whether another one is waiting."""
-        cursor = self._unreadable_cursor
-        if cursor is None and not self._revealed_paths:
+        if self._unreadable_cursor is None and not self._revealed_paths:
             return False
         self._backfill_due.set()
         unvisited = list(islice(self._revealed_paths, MAX_PAGE_PATHS))
@@ -159,13 +160,13 @@ class ValueRecorder:
         try:
             if unvisited:
                 await self._record_missed_deletions(unvisited)
-            elif cursor is not None:
-                await self._record_unreadable_page(cursor)
             while paths := unvisited[-MAX_PAGE_PATHS:]:
                 await self._record_living_znodes(paths)
                 children = (join(path, name) for path in paths for name in self._tree.names(path))
                 unvisited[-MAX_PAGE_PATHS:] = filter(is_recordable, children)
-        except _InterruptedError:
+            if self._unreadable_cursor is not None:
+                await self._record_unreadable_page(self._unreadable_cursor)
+        except (_InterruptedError, ZooKeeperError):
             for path in unvisited:
                 self.note_revealed(path)
             return False
@@ -200,7 +201,8 @@ class ValueRecorder:
         shown = {join(row.parent, row.name): row for row, each in zip(rows, access, strict=True) if each.shows_name}
         missing = [path for path in czxids.keys() - shown.keys() if self._was_missed(czxids[path], settled_zxid)]
         if missing:
-            await self._settle(generation)  # The stream's deletions reach the history before the tree.
+            await self._mirror.catch_up()  # The stream's deletions reach the history before the tree.
+            self._require_current(generation)
             self._recording.add_findings(
                 self._revealed.build_creation(path, znode)
                 for path in sorted(missing, key=len)
@@ -213,8 +215,7 @@ class ValueRecorder:
         generation = self._tree.generation
         # The creations of the znodes that an ACL has concealed may not have been stored yet.
         await self._settle(generation)
-        request = ReadParentHashes(frozenset(filter(self._is_listed, roots)))
-        parent_hashes = (await self._read(request, ParentHashes, generation)).hashes
+        parent_hashes = (await self._read(ReadParentHashes(frozenset(roots)), ParentHashes, generation)).hashes
         absent = await self._list_absent_children(parent_hashes, generation)
         if not absent:
             return

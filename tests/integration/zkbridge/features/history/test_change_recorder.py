@@ -28,7 +28,6 @@ from zkbridge.features.history.change_tables import CHANGES_FILE
 from zkbridge.features.history.messages import (
     GAP_NUMBER,
     ReadChanges,
-    ReadLastWrites,
     ReadSessions,
     ReadSubtree,
     Row,
@@ -84,6 +83,9 @@ class Harness:
 
     async def wait_until_applied(self) -> None:
         await asyncio.sleep(0)
+
+    async def catch_up(self) -> None:
+        await self.wait_until_applied()
 
     async def recheck(self, paths: Sequence[str]) -> bool:
         for path in self.unnoticed.keys() & paths:
@@ -733,23 +735,50 @@ async def test_revealed_znode_that_the_stream_has_just_deleted_is_not_created_ag
     await until(lambda: harness.is_complete() and recorder._values._unreadable_cursor is None)
     harness.is_streaming = True
     recorder.on_transactions([TransactionGap(0, 1)], "", lambda acl: True)
-    request = recorder._process.request
+    recorder.on_transactions([Transaction(2, 5.0, 7, (Write("deleted", "/a"),))], "", lambda acl: True)
 
     async def apply_deletion() -> None:
         harness.tree.apply({"/a": None}, 2)
 
-    async def request_after_a_deletion(message: Any) -> object:
-        if isinstance(message, ReadLastWrites):
-            recorder.on_transactions([Transaction(2, 5.0, 7, (Write("deleted", "/a"),))], "", lambda acl: True)
-            recorder.flush()
-            monkeypatch.setattr(harness, "wait_until_applied", apply_deletion)
-        return await request(message)
-
-    monkeypatch.setattr(recorder._process, "request", request_after_a_deletion)
+    monkeypatch.setattr(harness, "catch_up", apply_deletion)
     recorder._values._revealed_paths.add("/a")
     await recorder._values._mark_revealed_page()
     rows = (await recorder.queries.read(ReadChanges("/a"))).rows
     assert [row.kind for row in rows if row.kind != "gap"] == ["created", "deleted"]
+    await harness.stop()
+
+
+async def test_missed_creation_does_not_end_a_restriction_that_only_the_stream_has_reported(tmp_path: Path) -> None:
+    harness = Harness(tmp_path)
+    recorder = harness.recorder
+    await until(lambda: harness.is_complete() and recorder._values._unreadable_cursor is None)
+    harness.tree.apply({"/a/b": Znode(2, 2, ctime=5, mtime=5)}, 3)
+    harness.is_streaming = True
+
+    def send(zxid: int, write: Write) -> None:
+        recorder.on_transactions([Transaction(zxid, 5.0, 7, (write,))], "", lambda acl: acl == OPEN_ACL)
+        harness.tree.apply({}, zxid)
+
+    recorder.on_transactions([TransactionGap(0, 3)], "", lambda acl: True)
+    send(4, Write("acl", "/a/b", 1, acl=(AclEntry("digest", "bob:x", "r"),)))
+    recorder._values.note_revealed("/a")
+    await recorder._values._mark_revealed_page()
+    send(5, Write("created", "/a/b/secret", 0, b"secret", acl=OPEN_ACL))
+    send(6, Write("deleted", "/a/b/secret"))
+    send(7, Write("acl", "/a/b", 2, acl=OPEN_ACL))
+    past = await VisibleHistory(recorder.queries, harness.tree).read_subtree(ReadSubtree("/a", (6, 0)))
+    assert [znode.path for znode in past.znodes] == ["/a", "/a/b"]
+    await harness.stop()
+
+
+async def test_concealed_deletion_is_found_while_an_ancestor_is_still_loading(tmp_path: Path) -> None:
+    harness = Harness(tmp_path)
+    await until(lambda: harness.is_complete() and harness.recorder._values._unreadable_cursor is None)
+    harness.create("/a/b", 2, b"")
+    harness.create("/a/b/gone", 3, b"")
+    harness.tree.apply({"/a": Znode(1, 1, is_unreadable=True), "/a/b/gone": None}, 4)
+    harness.tree.apply({"/a": Znode(1, 1, aversion=2, num_children=2)}, 6)
+    assert list(await read_last_tree(harness)) == ["/a", "/a/b"]
     await harness.stop()
 
 
