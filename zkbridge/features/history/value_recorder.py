@@ -142,9 +142,8 @@ class ValueRecorder:
             await self._backfill_due.wait()
             self._backfill_due.clear()
             try:
-                while await self._mark_revealed_page():
-                    pass
-                while await self._backfill_page():
+                # They take turns, because steady traffic can keep either of them busy.
+                while await self._mark_revealed_page() | await self._backfill_page():
                     pass
             except ZooKeeperError:
                 self._backfill_due.set()

@@ -782,6 +782,30 @@ async def test_concealed_deletion_is_found_while_an_ancestor_is_still_loading(tm
     await harness.stop()
 
 
+async def test_endless_backfill_does_not_delay_a_revealed_subtree(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    harness = Harness(tmp_path)
+    values = harness.recorder._values
+    await until(lambda: harness.is_complete() and values._unreadable_cursor is None)
+    harness.create("/a/gone", 2, b"")
+    is_backfilling = asyncio.Event()
+
+    async def backfill_another_page() -> bool:
+        is_backfilling.set()
+        return await asyncio.sleep(0.01, True)
+
+    monkeypatch.setattr(values, "_backfill_page", backfill_another_page)
+    values.wake()
+    await is_backfilling.wait()
+    harness.tree.apply({"/a/gone": None}, 3)
+    values.note_revealed("/a")
+    async with asyncio.timeout(TIMEOUT_SECONDS):
+        while not (await harness.recorder.queries.read(ReadChanges("/a/gone", kind="deleted"))).rows:
+            pass
+    await harness.stop()
+
+
 async def test_child_whose_event_is_dropped_ends_with_a_parent_that_was_deleted_without_an_event(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
