@@ -782,6 +782,7 @@ class Mirror:
         concurrent = self._source.concurrent_events
         states = batch.znodes()
         if batch.is_self_check:
+            self.self_check.retry_opened(states, concurrent)
             states = {path: znode for path, znode in states.items() if path not in concurrent}
         states.update(self.self_check.find_missing_children(batch, concurrent))
         differences = tree.apply(self._stream.with_true_kinds(states), self._source.reflected_zxid)

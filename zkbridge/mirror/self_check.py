@@ -106,6 +106,15 @@ class SelfCheck:
         self._new_children = set()
         return new_children
 
+    def retry_opened(self, states: Mapping[str, Znode | None], pending: Container[str]) -> None:
+        """Read znodes again in the next batch, if the read that showed their new access is too old to be applied.
+
+        That is usual after the stream has reported an ACL, which the connected server has not confirmed yet.
+        """
+        for path, znode in states.items():
+            if path in self._tree.unreadable and path in pending and znode and not znode.is_unreadable:
+                self._new_children.add(path)
+
     def find_missing_children(self, batch: Batch, pending: Container[str]) -> dict[str, None]:
         """Return the children that are in the tree but not in the batch's listings.
 

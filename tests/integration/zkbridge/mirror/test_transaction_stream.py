@@ -10,12 +10,14 @@ import contextlib
 from collections.abc import AsyncIterator
 
 import pytest
+from kazoo.security import OPEN_ACL_UNSAFE
 
 from tests.integration.conftest import Factory
 from tests.integration.zkbridge.zookeeper.support import background_load, kill_leader_then_all, write_marker
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble
 from tests.support.learner_harness import LearnerHarness
 from tests.support.mirror_harness import MirrorHarness, running_mirror
+from zkbridge.mirror.self_check import SelfCheck
 from zkbridge.model.observations import format_hex
 from zkbridge.model.transactions import Transaction
 from zkbridge.model.znode import Znode, displayed_kind
@@ -141,3 +143,16 @@ async def test_children_of_unreadable_znodes_are_excluded_from_tree_and_log(ense
             paths = [*dict(harness.tree.walk()), *(change.path for change in harness.changes)]
             assert "/vault" in paths
             assert not [path for path in paths if "secret" in path]
+
+
+async def test_opened_znode_is_read_without_waiting_for_the_background_check(
+    ensemble: RunningEnsemble, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(SelfCheck, "_iterate_paths", lambda self: iter(["/"]))
+    with ensemble.client() as client:
+        client.add_auth("digest", BOB_CREDENTIALS)
+        client.create("/vault", acl=BOB_ONLY_ACL)
+        client.create("/vault/key")
+        async with streaming_mirror(ensemble) as (harness, _):
+            client.set_acls("/vault", OPEN_ACL_UNSAFE)
+            await harness.wait_until("the child arrives", lambda: "/vault/key" in harness.tree)
