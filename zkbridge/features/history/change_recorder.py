@@ -460,6 +460,10 @@ class ChangeRecorder:
         if self._buffer.has_findings:
             await self._mirror.wait_until_applied()
 
+    async def wait_for_stream(self) -> bool:
+        """Wait until a connected stream has caught up with the tree. Return False if it is interrupted first."""
+        return not self._is_streaming or await self._wait_for_stream(self._coverage)
+
     def is_from_stream(self, zxid: int) -> bool:
         return self._coverage.includes(zxid, self._is_streaming)
 

@@ -18,6 +18,7 @@ from zkbridge.features.history.messages import (
     Location,
     ParentHashes,
     Position,
+    ReadChanges,
     ReadChildWrites,
     ReadLastWrites,
     ReadParentHashes,
@@ -81,6 +82,8 @@ class Recording(Protocol):
 
     async def wait_until_settled(self) -> None: ...
 
+    async def wait_for_stream(self) -> bool: ...
+
     def flush(self) -> None: ...
 
 
@@ -138,6 +141,7 @@ class ValueRecorder:
         """Fetch the values that are missing from stored rows. See `zkbridge.features.history.backfill`."""
         # A previous history process may have left rows whose values are still missing.
         self._backfill_due.set()
+        await self._note_last_replacements()
         while True:
             await self._backfill_due.wait()
             self._backfill_due.clear()
@@ -148,6 +152,13 @@ class ValueRecorder:
             except ZooKeeperError:
                 self._backfill_due.set()
             await asyncio.sleep(BACKFILL_INTERVAL_SECONDS)
+
+    async def _note_last_replacements(self) -> None:
+        """Repeat the comparisons that a restart may have cut short. Reconciliation does not correct an order."""
+        query = ReadChanges("/", recursive=True, kind="deleted", latest=True, limit=MAX_PAGE_PATHS, include_data=False)
+        if isinstance(page := await self._process.request(query), ChangePage):
+            for row in page.rows:
+                self.note_revealed(join(row.parent, row.name))
 
     async def _mark_revealed_page(self) -> bool:
         """Record a page of what has become readable, with pending values. Return whether another one is waiting."""
@@ -245,6 +256,8 @@ class ValueRecorder:
         """Store every change that the mirror has received."""
         self._require_current(generation)
         await self._recording.wait_until_settled()
+        if not await self._recording.wait_for_stream():
+            raise _InterruptedError
         self._require_current(generation)
         self._recording.flush()
 

@@ -709,6 +709,44 @@ async def test_child_whose_event_precedes_the_finding_of_its_parent_stays_in_the
     await harness.stop()
 
 
+async def test_child_that_precedes_the_replacement_of_its_parent_is_corrected_after_a_restart(tmp_path: Path) -> None:
+    now_ms = int(time.time() * 1000)
+    store = ChangeStore(tmp_path, 1 << 30, 30)
+    store.open()
+    rows = [
+        Row(1, 0, now_ms, "created", "/", "a", readable=False),
+        Row(4, 0, now_ms, "created", "/a", "child", version=0, readable=True),
+        Row(4, 1, now_ms, "deleted", "/", "a", is_exact=False),
+        Row(4, 2, now_ms, "created", "/", "a", version=0, readable=True),
+    ]
+    store.writer.append(rows, 2)
+    store.close()
+    harness = Harness(tmp_path)
+    harness.tree.apply(dict.fromkeys(["/a", "/a/child"], Znode(4, 4, ctime=5, mtime=5)), 5)
+    await until(lambda: harness.is_complete() and harness.recorder._values._unreadable_cursor is None)
+    assert list(await read_last_tree(harness)) == ["/a", "/a/child"]
+    await harness.stop()
+
+
+async def test_deletion_that_a_trailing_stream_will_deliver_is_not_recorded_twice(tmp_path: Path) -> None:
+    harness = Harness(tmp_path)
+    recorder = harness.recorder
+    await until(lambda: harness.is_complete() and recorder._values._unreadable_cursor is None)
+    harness.create("/a/b", 2, b"")
+    harness.is_streaming = True
+    recorder.on_transactions([TransactionGap(0, 2)], "", lambda acl: True)
+    harness.tree.apply({"/a/b": None}, 3)
+    recorder._values._revealed_paths.add("/a")
+    comparison = asyncio.create_task(recorder._values._mark_revealed_page())
+    for _ in range(10):  # Each is a round trip to the history process, like those of the comparison.
+        assert (await recorder.queries.read(ReadChanges("/a/b", kind="deleted"))).rows == []
+    recorder.on_transactions([Transaction(3, 5.0, 7, (Write("deleted", "/a/b"),))], "", lambda acl: True)
+    await comparison
+    rows = (await recorder.queries.read(ReadChanges("/a/b", kind="deleted"))).rows
+    assert [row.is_exact for row in rows] == [True]
+    await harness.stop()
+
+
 @pytest.mark.parametrize("missed", ["write", "creation"])
 async def test_descendant_of_a_revealed_znode_gets_its_value_without_a_finding_of_its_own(
     tmp_path: Path, missed: str
