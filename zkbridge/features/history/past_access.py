@@ -287,6 +287,9 @@ def _list_periods(
         if start is not None and (readable or kind == "deleted"):
             yield _Period(path, first, start, key, is_lifted=kind not in ("created", "deleted"))
             start = None
+        elif start is not None and kind == "created" and readable is None:  # The successor may be private too.
+            yield _Period(path, first, start, key)
+            start = key
         if kind == "deleted":
             first = key + 1
         elif start is None and readable is False:

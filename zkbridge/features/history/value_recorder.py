@@ -174,6 +174,8 @@ class ValueRecorder:
                 await self._record_living_znodes(paths)
                 children = (join(path, name) for path in paths for name in self._tree.names(path))
                 unvisited[-MAX_PAGE_PATHS:] = filter(is_recordable, children)
+                if len(paths) == MAX_PAGE_PATHS:  # A large subtree takes seconds, and values could be overwritten.
+                    await self._backfill_page()
             if self._unreadable_cursor is not None:
                 await self._record_unreadable_page(self._unreadable_cursor)
         except (_InterruptedError, ZooKeeperError):

@@ -809,6 +809,23 @@ async def test_missed_creation_does_not_end_a_restriction_that_only_the_stream_h
     await harness.stop()
 
 
+async def test_write_after_a_missed_replacement_does_not_reveal_the_predecessor(tmp_path: Path) -> None:
+    harness = Harness(tmp_path)
+    recorder = harness.recorder
+    await until(lambda: harness.is_complete() and recorder._values._unreadable_cursor is None)
+    harness.tree.apply({"/a": Znode(1, 1, is_unreadable=True)}, 2)
+    recorder.on_changes([Change(1, 5.0, "acl", "/a", "0x2", is_zxid_exact=False, has_event=False)])
+    harness.tree.apply({"/a": Znode(4, 4, ctime=5, mtime=5)}, 5)
+    assert await read_last_tree(harness) == {"/a": b""}
+    harness.tree.apply({"/a": Znode(4, 6, ctime=5, mtime=5, version=1, data_length=3, data=b"new")}, 6)
+    recorder.on_changes([Change(2, 5.0, "data", "/a", "0x6", version=1)])
+    rows = (await recorder.queries.read(ReadChanges("/a"))).rows
+    values = {("/a", (row.zxid, row.number)): row.data for row in rows if row.data}
+    restricted = await VisibleHistory(recorder.queries, harness.tree).find_restricted(list(values))
+    assert [values[location] for location in restricted] == [b"old"]
+    await harness.stop()
+
+
 async def test_concealed_deletion_is_found_while_an_ancestor_is_still_loading(tmp_path: Path) -> None:
     harness = Harness(tmp_path)
     await until(lambda: harness.is_complete() and harness.recorder._values._unreadable_cursor is None)
