@@ -32,7 +32,7 @@ from zkbridge.features.history.visible_history import build_access_request, loca
 from zkbridge.mirror.tree import Difference, Tree
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.visibility import ancestors
-from zkbridge.model.znode import join, name_of, parent_of
+from zkbridge.model.znode import Znode, join, name_of, parent_of
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.storage.config import CHANGES_BUDGET_RATIO, HistoryConfig
 from zkbridge.zookeeper.session import ZooKeeperError
@@ -131,10 +131,9 @@ class ValueRecorder:
     def _on_differences(self, differences: Sequence[Difference] | None) -> None:
         for difference in differences or ():
             old, new = difference.old, difference.new
-            if old is None or (new is not None and new.is_unreadable):
+            if new is not None and new.is_unreadable:
                 continue
-            # Between two reads, an ACL can have concealed a write, and have been relaxed again.
-            if old.is_unreadable or (new is not None and old.aversion != new.aversion and old.mzxid != new.mzxid):
+            if (old is not None and old.is_unreadable) or (new is not None and _may_have_concealed_write(old, new)):
                 self.note_revealed(difference.path)
 
     async def run(self) -> None:
@@ -307,3 +306,10 @@ class ValueRecorder:
                 FillValues(await fetch_values(pending.rows, self._tree, self._mirror, self._hidden))
             )
         return bool(pending.rows)
+
+
+def _may_have_concealed_write(old: Znode | None, new: Znode) -> bool:
+    """Return whether both the ACL and the value have changed since the last read, or since the znode's creation."""
+    if old is None or old.czxid != new.czxid:
+        return new.aversion != 0 and new.mzxid != new.czxid
+    return new.aversion != old.aversion and new.mzxid != old.mzxid

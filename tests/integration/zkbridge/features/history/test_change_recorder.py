@@ -607,6 +607,19 @@ async def test_write_between_two_acl_changes_is_found_although_no_read_was_denie
     await harness.stop()
 
 
+@pytest.mark.parametrize("predecessor", [None, Znode(1, 1, aversion=2)], ids=["new", "replacement"])
+async def test_write_that_an_acl_concealed_before_the_first_read_is_found(
+    tmp_path: Path, predecessor: Znode | None
+) -> None:
+    harness = Harness(tmp_path)
+    await until(lambda: harness.is_complete() and harness.recorder._values._unreadable_cursor is None)
+    harness.tree.apply({"/a": predecessor}, 1)
+    harness.tree.apply({"/a": Znode(3, 5, ctime=5, mtime=5, version=1, aversion=2, data_length=3, data=b"new")}, 6)
+    harness.recorder.on_changes([Change(1, 5.0, "deleted", "/a", "0x2"), Change(2, 5.0, "created", "/a", "0x3")])
+    assert await read_last_tree(harness) == {"/a": b"new"}
+    await harness.stop()
+
+
 async def test_reconciliation_waits_for_a_stream_that_is_behind_the_tree(tmp_path: Path) -> None:
     harness = Harness(tmp_path)
     harness.is_streaming = True
