@@ -82,7 +82,8 @@ class RevealedValues:
         for row, znode in sorted(readable, key=lambda pair: pair[1].data_length):
             # Since ZooKeeper 3.8.4, an ACL withholds the Stat too, which leaves the row with the zxid 0.
             is_same_znode = znode.czxid <= row.zxid or not row.zxid
-            if row.missing == "was-unreadable" and _has_value_of(znode, row):
+            # A last write counts as overwritten if a concealed one precedes its estimate.
+            if row.missing in ("was-unreadable", "overwritten") and _has_value_of(znode, row):
                 updated.append(self._charge(row, znode))
             elif znode.mzxid > row.zxid and was_missed(znode.mzxid):
                 # Its children have been recorded by now, and a later deletion of their parent would disown them.

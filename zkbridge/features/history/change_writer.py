@@ -303,7 +303,7 @@ class ChangeWriter:
                     WHERE {table}.zxid = filled.zxid AND {table}.number = filled.number
                         AND {table}.parent = filled.parent AND {table}.name = filled.name
                         AND {table}.zxid BETWEEN {min(zxids):d} AND {max(zxids):d}
-                        AND {table}.missing IN ('pending', 'dropped', 'was-unreadable')""",
+                        AND {table}.missing IN ('pending', 'dropped', 'was-unreadable', 'overwritten')""",
                     [encoded_rows],
                 )
 

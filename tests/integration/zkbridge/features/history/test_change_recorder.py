@@ -620,6 +620,15 @@ async def test_write_that_an_acl_concealed_before_the_first_read_is_found(
     await harness.stop()
 
 
+async def test_concealed_write_before_the_estimate_of_the_last_one_is_found(tmp_path: Path) -> None:
+    harness = Harness(tmp_path)
+    await until(lambda: harness.is_complete() and harness.recorder._values._unreadable_cursor is None)
+    harness.tree.apply({"/a": Znode(1, 5, ctime=1, mtime=5, version=2, aversion=2, data_length=3, data=b"new")}, 7)
+    harness.recorder.on_changes([Change(1, 5.0, "data", "/a", "0x7", is_zxid_exact=False)])
+    assert await read_last_tree(harness) == {"/a": b"new"}
+    await harness.stop()
+
+
 async def test_reconciliation_waits_for_a_stream_that_is_behind_the_tree(tmp_path: Path) -> None:
     harness = Harness(tmp_path)
     harness.is_streaming = True
