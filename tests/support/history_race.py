@@ -58,7 +58,7 @@ class Mismatch(NamedTuple):
     route: str
     zxid: str
     path: str
-    found: object
+    actual: object
     expected: object
 
 
@@ -188,7 +188,7 @@ class HistoryRace:
     async def _catch_up(self, znodes: dict[str, CopiedZnode]) -> None:
         """Wait for the events, the reconciliation and the backfills.
 
-        The mirror finds changes without events by itself, but a recheck is faster. Every read of the history does one.
+        The mirror finds changes without events automatically, but a recheck is faster. Each history read does one.
         """
         connection, tree = self._bridge.services.connection, self._bridge.features.context.tree
         recorder = self._bridge.features.history.change_recorder
@@ -296,15 +296,15 @@ class HistoryRace:
             self._compare_znode(route, pause, path, entries.get(path))
 
     def _compare_znode(self, route: str, pause: Pause, path: str, entry: SubtreeEntry | None) -> None:
-        found = entry and (entry.missing_reason or entry.data)
+        actual = entry and (entry.missing_reason or entry.data)
         if VAULT_MARKER in repr(entry):
-            self.mismatches.append(Mismatch(f"{route} secret", hex(pause.zxid), path, found, None))
+            self.mismatches.append(Mismatch(f"{route} secret", hex(pause.zxid), path, actual, None))
         if _is_comparable(pause, path):
             self.counts["znodes"] += 1
             expected = pause.znodes[path].data if path in pause.znodes else None
-            if found != expected:
+            if actual != expected:
                 self.mismatches.append(
-                    Mismatch(route, hex(pause.zxid), path, found and found[:20], expected and expected[:20])
+                    Mismatch(route, hex(pause.zxid), path, actual and actual[:20], expected and expected[:20])
                 )
 
     def _compare_acls(self, route: str, pause: Pause, page: Any) -> None:
@@ -327,9 +327,9 @@ class HistoryRace:
         topic = await self._bridge.call("history.topic", topic=f"children?path={path}", at=pause.at_ms)
         children = {child for child in pause.znodes if parent_of(child) == path}
         private = {name_of(child) for child in children if not pause.znodes[child].is_readable}
-        found, expected = set(topic.value["order"]) - private, set(map(name_of, children)) - private
-        if found != expected:
-            self.mismatches.append(Mismatch(route, hex(pause.zxid), path, found, expected))
+        actual, expected = set(topic.value["order"]) - private, set(map(name_of, children)) - private
+        if actual != expected:
+            self.mismatches.append(Mismatch(route, hex(pause.zxid), path, actual, expected))
 
     async def _check_diff(self, route: str, first: Pause, second: Pause) -> None:
         page = await self._bridge.call(

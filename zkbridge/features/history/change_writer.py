@@ -196,20 +196,22 @@ class ChangeWriter:
             records = self._database.execute(_SELECT_EXISTING_ZNODES.format(paths=_match_hashes(paths))).fetchall()
             end_zxid = query_int(self._database, "SELECT zxid FROM watermark")
         existing = {path: state for path, *state in records}
-        kept = []
+        retained = []
         for row in rows:
             czxid, mzxid, aversion, is_readable = existing.pop(join(row.parent, row.name), (-1, -1, -1, False))
             if row.number not in czxids or czxid < 0:
-                kept.append(row)
+                retained.append(row)
                 continue
             change = Row(row.zxid, row.number, row.time_ms, "acl", row.parent, row.name, is_exact=False)
             # A postponed replacement must not follow a write of the new znode, or the rows of its children.
             if (czxid if row.is_exact else mzxid) < czxids[row.number]:
-                kept += [msgspec.structs.replace(change, kind="deleted", number=row.number - 1), row]
+                retained += [msgspec.structs.replace(change, kind="deleted", number=row.number - 1), row]
             elif is_readable != row.readable or (is_readable and aversion != row.aversion):
                 zxid = max(row.zxid, end_zxid)  # At the czxid, it would apply to the znode's whole life.
-                kept.append(msgspec.structs.replace(change, zxid=zxid, readable=row.readable, aversion=row.aversion))
-        return kept
+                retained.append(
+                    msgspec.structs.replace(change, zxid=zxid, readable=row.readable, aversion=row.aversion)
+                )
+        return retained
 
     def _delete_from(self, zxid: int, since_ms: int) -> None:
         where = f"zxid >= {zxid:d} OR since_ms > {since_ms:d}"
@@ -232,8 +234,8 @@ class ChangeWriter:
 
     def read_last_writes(self, paths: Sequence[str]) -> ChangePage:
         where = _IS_LAST_WRITE.format(paths=_match_hashes(paths))
-        wanted = set(paths)
-        return ChangePage([row for row in self._read_without_values(where) if join(row.parent, row.name) in wanted])
+        path_set = set(paths)
+        return ChangePage([row for row in self._read_without_values(where) if join(row.parent, row.name) in path_set])
 
     def count_recorded_values(self, paths: Sequence[str]) -> int:
         """Unlike `read_last_writes`, read few columns, and only once: a large deletion asks about every znode."""

@@ -209,7 +209,8 @@ class ValueRecorder:
         # A znode whose last write precedes the finding of an ancestor's replacement seems to have ended with it.
         request = build_access_request([*map(locate_row, rows)], tree, LAST_POSITION)
         access = (await self._read(request, AccessList, generation)).rows
-        shown = {join(row.parent, row.name): row for row, each in zip(rows, access, strict=True) if each.shows_name}
+        pairs = zip(rows, access, strict=True)
+        shown = {join(row.parent, row.name): row for row, decision in pairs if decision.shows_name}
         missing = [path for path in czxids.keys() - shown.keys() if self._was_missed(czxids[path], settled_zxid)]
         if missing:
             await self._mirror.catch_up()  # The stream's deletions reach the history before the tree.
