@@ -301,6 +301,8 @@ def _list_resolutions(record: Record) -> Iterator[tuple[str, Problem, Period]]:
             yield "the webhook reported it as resolved", sent.problem, Period(fired_at.pop(sent.problem[:2]), sent.at)
     shown: dict[tuple[str, str], tuple[Problem, float]] = {}
     for view in record.page:
+        if view.summary == "The checks have not run yet.":  # Just after a start, the page claims nothing.
+            continue
         current = {problem[:2]: shown.get(problem[:2], (problem, view.at)) for problem in view.problems}
         for problem, shown_at in (shown[key] for key in shown.keys() - current.keys()):
             yield "it left the page", problem, Period(shown_at, view.at)
