@@ -219,7 +219,7 @@ def _last_duration_ms(before: MetricSummary | None, after: MetricSummary | None)
     """
     if after is None:
         return None
-    if before is None or after.count < before.count:
+    if before is None or after.count < before.count or after.total_ms < before.total_ms:
         # There is no earlier reading, or the server has restarted and reset its metrics.
         before = MetricSummary(0, 0.0)
-    return max(0.0, after.total_ms - before.total_ms) if after.count == before.count + 1 else None
+    return after.total_ms - before.total_ms if after.count == before.count + 1 else None

@@ -67,6 +67,7 @@ def test_reelection_starts_a_new_term() -> None:
         (MetricSummary(2, 700.0), MetricSummary(3, 1_102.0), 402),
         (MetricSummary(1, 200.0), MetricSummary(3, 700.0), None),
         (MetricSummary(7, 900.0), MetricSummary(1, 310.0), 310),
+        (MetricSummary(1, 272.0), MetricSummary(2, 251.0), None),
     ],
 )
 def test_leaders_own_figures_replace_the_estimates(
