@@ -181,6 +181,9 @@ class FailoverWatcher:
 
     def watch(self, rules: Collection[Rule]) -> None:
         self._leaders = {rule.path: self._leaders.get(rule.path) for rule in rules}
+        # A failover can precede a new rule's first evaluation. The first term is no occurrence, so it needs no time.
+        for path in [path for path, leader in self._leaders.items() if leader is None]:
+            self.update(path, now_ms=0)
 
     def get_latest(self, path: Path) -> Occurrence | None:
         leader = self._leaders.get(path)

@@ -140,6 +140,14 @@ def test_failover_rule_names_both_leaders_of_an_application() -> None:
     assert cluster.rule_problems == []
 
 
+def test_failover_before_the_first_evaluation_of_a_new_rule_fires_it() -> None:
+    cluster = create_election(Rule("lag", above=1_000))
+    cluster.features.health.rule_monitor.rules = {RULE_NAME: Rule("failover", path="/app/election")}
+    remove_leader(cluster)
+    (problem,) = cluster.rule_problems
+    assert re.findall("alpha|beta|gamma", problem.message) == ["beta", "alpha"]
+
+
 def test_failover_rule_of_the_ensemble_needs_no_mirror() -> None:
     cluster = MonitoredCluster(Rule("failover"))
     cluster.inputs.session.send(SessionStatus("on-demand", cluster.now, 1, on_demand=TOO_LARGE), cluster.now)
