@@ -13,6 +13,7 @@ from zkbridge.protocol.message_diagram import MessageDiagram
 
 RunState = Literal["running", "resetting", "passed", "failed", "canceled"]
 RunOutcome = Literal["passed", "failed", "canceled"]
+TaskStage = Literal["waiting", "assigned", "done"]
 
 ScenarioName = Annotated[str, full_match("([a-z]+(-[a-z]+)*)?"), Meta(max_length=40)]
 
@@ -110,6 +111,31 @@ class PicturedZnode(Message, frozen=True):
     """Whether a client could connect to the address. None if it did not try."""
 
 
+class PicturedTask(Message, frozen=True):
+    """The znode of one of the workload's tasks."""
+
+    number: int
+    """The sequence number in the znode's name."""
+    path: Path
+    stage: TaskStage
+    state: Literal["exists", "new", "deleted"]
+    """A task that has moved since the previous picture is ``deleted`` at its old path, and ``new`` at its new one."""
+    note: str = ""
+    """Where a deleted task went, as in 'to ceres', or which worker had a reassigned task before, as in 'from eris'."""
+
+
+class TaskRow(Message, frozen=True):
+    """The master with the waiting tasks, or a worker with its assigned tasks and its results."""
+
+    role: Literal["master", "worker", "promoted"]
+    """``promoted`` is a former worker that has become the master, and so also has the first row."""
+    znode: PicturedZnode
+    """The master's candidate znode, or the worker's entry in the registry."""
+    queue: Path
+    """The parent of the row's unfinished tasks."""
+    tasks: list[PicturedTask]
+
+
 class Picture(Message, frozen=True):
     """What a step shows, as it was recorded. Only the parts that the step needs are set."""
 
@@ -121,6 +147,7 @@ class Picture(Message, frozen=True):
     """The writes to the storage to draw below ``diagram``."""
     messages: MessageDiagram | None = None
     znodes: list[PicturedZnode] = []
+    task_rows: list[TaskRow] = []
     table: ScenarioTable | None = None
 
 

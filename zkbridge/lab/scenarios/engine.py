@@ -26,6 +26,7 @@ from zkbridge.lab.scenarios import (
     kill_leader,
     kill_middle,
     lost_update,
+    master_worker,
     network_partition,
     own_client,
     quorum,
@@ -459,6 +460,7 @@ _COURSE = {
         network_partition,
         split_brain,
         service_registry,
+        master_worker,
     ),
     # A single server would be the natural start, but it needs another lab.
     "Replication": (commit, stale_read, two_leaders, quorum, isolated_leader, single_server),

@@ -16,15 +16,21 @@ from zkbridge.lab.records import LabState
 from zkbridge.lab.scenarios.driver import POLL_INTERVAL_SECONDS, LabDriver, ScenarioError
 from zkbridge.lab.scenarios.watcher import open_watcher
 from zkbridge.lab.variants import CHAIN, HERD
+from zkbridge.lab.workload.model import ASSIGN_PATH, TASKS_PATH, WorkloadSpec, decode_json
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.ensemble import SERVING_ROLES, Server
 from zkbridge.protocol.groups import Node
+from zkbridge.protocol.workload import StartWorkload
 
 # Scenarios create their znodes under this znode, which exists only while a scenario is running.
 SCENARIO_ROOT: Path = f"{LAB_ROOT}/scenario"
 
 # The reset deletes these znodes unless they existed before the scenario started.
 CREATED_PATHS: tuple[Path, ...] = (SCENARIO_ROOT, HERD.election, HERD.registry)
+
+# The workload that the scenario "Master and workers" starts. A task lasts longer than a killed worker's session, so the
+# other workers are still busy when that session expires.
+SCENARIO_WORKLOAD = StartWorkload(tasks=6, task_duration_ms=8_000)
 
 LIVE_STATES = ("alive", "starting", "unresponsive", "paused")
 
@@ -71,7 +77,14 @@ def find_blocking_problem(driver: LabDriver) -> str:
 async def reset_lab(driver: LabDriver, initial_state: LabState) -> list[str]:
     """Undo everything that a run may have changed, and return a message for each step that failed."""
     errors: list[str] = []
-    for reset_step in (_heal_faults, _restore_servers, _restore_nodes, _delete_created_znodes, _dismiss_dead_nodes):
+    for reset_step in (
+        _heal_faults,
+        _restore_servers,
+        _clear_workload,
+        _restore_nodes,
+        _delete_created_znodes,
+        _dismiss_dead_nodes,
+    ):
         try:
             await reset_step(driver, initial_state)
         except ScenarioError as error:
@@ -171,6 +184,27 @@ async def _restart_stuck_servers(driver: LabDriver) -> None:
                 10.0,
             )
             await driver.call("server.start", id=server.id)
+
+
+async def _clear_workload(driver: LabDriver, initial_state: LabState) -> None:
+    """Clear the workload if it is `SCENARIO_WORKLOAD`. A workload that a user has started is left alone."""
+    spec = decode_json((await driver.read(TASKS_PATH)).data, WorkloadSpec)
+    if (spec.tasks, spec.work) != (SCENARIO_WORKLOAD.tasks, SCENARIO_WORKLOAD.task_duration_ms):
+        return
+    queues = driver.children(ASSIGN_PATH).rows
+    entries = driver.children(CHAIN.registry).rows
+    busy_sessions = {entry.owner for name, entry in entries.items() if name in queues and queues[name].children}
+    await driver.call("workload.clear")
+    # A worker reads its tasks in advance, so it would work on the deleted tasks for up to half a minute, and be late
+    # for the next run. Stop such workers. `_restore_nodes` replaces them.
+    for node in _lab_nodes(driver, "alive"):
+        if node.session in busy_sessions:
+            await _call_ignoring_refusal(driver, "node.stop", id=node.id)
+    await driver.wait_until(
+        "the busy workers have stopped",
+        lambda: not any(node.session in busy_sessions for node in _lab_nodes(driver, "alive")),
+        RESET_TIMEOUT_SECONDS,
+    )
 
 
 async def _restore_nodes(driver: LabDriver, initial_state: LabState) -> None:

@@ -29,9 +29,7 @@ async def play(script: Script) -> None:
     driver = script.driver
     before = get_candidates(driver, minimum=3)
     workers = before.without(before.leader)
-    entries = await driver.wait_until(
-        "every worker is registered", lambda: _find_worker_entries(driver, workers), SHORT_TIMEOUT_SECONDS
-    )
+    entries = await wait_for_worker_entries(driver, workers)
     worker = workers[0]  # Its row is visible however many workers there are.
     entry = entries[worker.id]
     znodes = [await _read_entry(driver, entries[node.id], node.name) for node in workers]
@@ -101,10 +99,14 @@ def _entries_owned_by(driver: LabDriver, node: Node) -> list[str]:
     return [name for name, row in _list_entries(driver).items() if row.owner == node.session]
 
 
-def _find_worker_entries(driver: LabDriver, workers: list[Node]) -> dict[str, str] | None:
-    """Map each worker's ID to the name of its registry entry. Return None if any worker has no entry yet."""
-    entries = {node.id: names[0] for node in workers if (names := _entries_owned_by(driver, node))}
-    return entries if len(entries) == len(workers) else None
+async def wait_for_worker_entries(driver: LabDriver, workers: list[Node]) -> dict[str, str]:
+    """Wait until every worker has registered, and map each worker's ID to the name of its registry entry."""
+
+    def find_entries() -> dict[str, str] | None:
+        entries = {node.id: names[0] for node in workers if (names := _entries_owned_by(driver, node))}
+        return entries if len(entries) == len(workers) else None
+
+    return await driver.wait_until("every worker is registered", find_entries, SHORT_TIMEOUT_SECONDS)
 
 
 def _describe_overlap(driver: LabDriver, old: str, new_path: str) -> str:

@@ -1,7 +1,7 @@
 // Draws the picture that was recorded for a step of a scenario.
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
-import type { Picture, PicturedZnode, ScenarioTable } from "../../live/protocol";
+import type { Picture, PicturedTask, PicturedZnode, ScenarioTable, TaskRow } from "../../live/protocol";
 import { icon } from "../../ui/icons";
 import { styles } from "../../ui/styles_directive";
 import "../messages";
@@ -11,6 +11,7 @@ export function renderPicture(picture: Picture, isProjected: boolean): unknown {
   if (picture.messages)
     return html`<zs-message-diagram .diagram=${picture.messages} .isProjected=${isProjected}></zs-message-diagram>`;
   if (picture.diagram) return html`<zs-diagram .picture=${picture}></zs-diagram>`;
+  if (picture.task_rows?.length) return renderTaskRows(picture.task_rows);
   if (picture.table) return renderResultTable(picture.table);
   return picture.znodes?.length ? renderZnodes(picture.znodes) : nothing;
 }
@@ -54,35 +55,74 @@ function renderZnodes(znodes: readonly PicturedZnode[]): TemplateResult {
 }
 
 function renderZnode(znode: PicturedZnode, index: number, znodes: readonly PicturedZnode[]): TemplateResult {
-  const {
-    path,
-    label,
-    state = "exists",
-    owner,
-    owner_state: ownerState = "connected",
-    is_reachable: isReachable,
-  } = znode;
+  const { owner, owner_state: ownerState = "connected", is_reachable: isReachable } = znode;
   const attempt = html`<p class="pictured-attempt" data-broken=${!isReachable}>
     ${icon(isReachable ? "i-check" : "i-x")}${isReachable ? "answers" : "refused"}
   </p>`;
   // The znodes of one owner are adjacent, and share its box.
   const owned = znodes.filter((other) => other.owner === owner);
-  const isBroken = ownerState !== "connected";
-  const sessionState = ownerState === "ended" ? "ended" : isBroken ? "still open" : "open";
-  const session = html`<p class="pictured-session" data-broken=${isBroken}>session ${sessionState}</p>`;
   const ownerBox = html`<p
     class="pictured-owner"
-    data-broken=${isBroken}
+    data-broken=${ownerState !== "connected"}
     style=${styles({ "--span": String(owned.length) })}
   >
     <b>${escapeInvisible(owner ?? "")}</b> ${OWNER_STATES[ownerState]}
   </p>`;
-  const problem = state !== "exists" ? state : isReachable === false ? "stale" : "";
   return html`<div class="pictured-row" style=${styles({ "--row": String(index + 2) })}>
-    ${isReachable === undefined ? nothing : attempt}
-    <p class="pictured-znode" data-state=${state} data-broken=${problem !== ""}>
-      <span><b>${label}</b> <code>${escapeInvisible(path)}</code></span> ${problem && html`<strong>${problem}</strong>`}
-    </p>
-    ${owner ? session : nothing} ${owner && owned[0] === znode ? ownerBox : nothing}
+    ${isReachable === undefined ? nothing : attempt} ${renderZnodeBox(znode)} ${owner ? renderSession(znode) : nothing}
+    ${owner && owned[0] === znode ? ownerBox : nothing}
   </div>`;
+}
+
+function renderZnodeBox({ path, label, state = "exists", is_reachable: isReachable }: PicturedZnode): TemplateResult {
+  const problem = state !== "exists" ? state : isReachable === false ? "stale" : "";
+  return html`<p class="pictured-znode" data-state=${state} data-broken=${problem !== ""}>
+    <span><b>${label}</b> <code>${escapeInvisible(path)}</code></span> ${problem && html`<strong>${problem}</strong>`}
+  </p>`;
+}
+
+function renderSession({ owner_state: ownerState = "connected" }: PicturedZnode): TemplateResult {
+  const isBroken = ownerState !== "connected";
+  const state = ownerState === "ended" ? "ended" : isBroken ? "still open" : "open";
+  return html`<p class="pictured-session" data-broken=${isBroken}>session ${state}</p>`;
+}
+
+/** Draws a row for the master and for each worker: the process, its ephemeral znode, and then its tasks. */
+function renderTaskRows(rows: readonly TaskRow[]): TemplateResult {
+  return html`<div class="task-picture" style=${styles({ "--rows": String(rows.length) })}>
+    <h2>ZooKeeper</h2>
+    ${rows.map(renderTaskRow)}
+  </div>`;
+}
+
+function renderTaskRow({ role, znode, queue, tasks }: TaskRow, index: number): TemplateResult {
+  const isKilled = (znode.owner_state ?? "connected") !== "connected";
+  const renderStage = (stage: PicturedTask["stage"], parent: string) =>
+    html`<div class="pictured-stage" data-stage=${stage}>
+      <h3>${STAGE_TITLES[stage]} <code>${parent}/</code></h3>
+      <ul>
+        ${tasks.filter((task) => task.stage === stage).map((task) => renderTask(task, isKilled))}
+      </ul>
+    </div>`;
+  return html`<div class="pictured-row" data-role=${role} style=${styles({ "--row": String(index + 2) })}>
+    <p class="pictured-owner" data-broken=${isKilled}>
+      <b>${escapeInvisible(znode.owner ?? "")}</b> ${isKilled ? `killed ${role}` : ROLE_NAMES[role]}
+    </p>
+    ${role === "promoted" ? nothing : renderSession(znode)} ${renderZnodeBox(znode)}
+    ${role === "master" ? renderStage("waiting", queue) : [renderStage("assigned", queue), renderStage("done", RESULTS_PATH)]}
+  </div>`;
+}
+
+const ROLE_NAMES = { master: "master", worker: "worker", promoted: "now master" };
+const STAGE_TITLES = { waiting: "Waiting", assigned: "Assigned", done: "Done" };
+
+/** The parent of the results, which is `STATUS_PATH` in zkbridge/lab/workload/model.py. */
+const RESULTS_PATH = "/lab/status";
+
+function renderTask({ number, path, stage, state, note }: PicturedTask, isWorkerKilled: boolean): TemplateResult {
+  const isStuck = isWorkerKilled && stage === "assigned" && state !== "deleted";
+  return html`<li class="pictured-task" data-state=${state} data-broken=${isStuck} title=${path}>
+    <b>Task ${number}</b> ${note && html`<small>${escapeInvisible(note)}</small>`}
+    <code>${path.slice(path.lastIndexOf("/") + 1)}</code>
+  </li>`;
 }

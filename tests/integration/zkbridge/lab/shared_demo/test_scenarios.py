@@ -36,6 +36,7 @@ from zkbridge.lab.workload.model import (
     ASSIGN_PATH,
     STATUS_PATH,
     TASKS_PATH,
+    WORKLOAD_ROOTS,
     CompletedTasks,
     decode_json,
     parse_task_number,
@@ -94,10 +95,14 @@ def zookeeper(demo: Command) -> AbstractContextManager[KazooClient]:
 
 
 def capture_state(demo: Command) -> tuple[set[str], int, set[str]]:
-    """Return the running servers, the number of running nodes and the top-level znodes."""
+    """Return the running servers, the number of running nodes, the top-level znodes and the workload's znodes."""
     running = demo.running()
     with zookeeper(demo) as client:
-        top_level = {*client.get_children("/"), *(f"lab/{name}" for name in client.get_children("/lab"))}
+        top_level = {*client.get_children("/"), *(f"/lab/{name}" for name in client.get_children("/lab"))}
+        # Clearing a workload keeps its three roots.
+        for root in top_level.intersection(WORKLOAD_ROOTS):
+            top_level.remove(root)
+            top_level.update(f"{root}/{name}" for name in client.get_children(root))
     return (
         {process_name for process_name in running if process_name.startswith("server-")},
         sum(is_node(process_name) for process_name in running),
@@ -135,6 +140,12 @@ def has_rejection_between_two_leaders(picture: Picture) -> bool:
     believers = {node.sequence_number for node in picture.diagram.nodes.values() if node.lab.elected_at}
     verdicts = {write.sequence_number: write.verdict for write in picture.writes}
     return [verdicts.get(number) for number in sorted(believers)] == ["refused", "accepted"]
+
+
+def has_task_moved_from_a_killed_worker(picture: Picture) -> bool:
+    states = {(row.znode.owner_state, task.state, task.number) for row in picture.task_rows for task in row.tasks}
+    moved = {number for owner, state, number in states if (owner, state) == ("ended", "deleted")}
+    return bool(moved) and all(("connected", "new", number) in states for number in moved)
 
 
 def is_won_by_the_later_zxid(picture: Picture) -> bool:
@@ -191,6 +202,7 @@ KEY_PICTURES: dict[str, Callable[[Picture], bool]] = {
     "two-leaders": is_won_by_the_later_zxid,
     "zombie": has_rejection_between_two_leaders,
     "registry": lambda picture: [znode.owner_state for znode in picture.znodes if not znode.is_reachable] == ["killed"],
+    "master-worker": has_task_moved_from_a_killed_worker,
 }
 
 
@@ -223,8 +235,8 @@ async def test_scenario_passes_and_resets_the_lab(
     assert all(len(set(step.question.options)) == 3 for step in steps if step.question)
     question_shown_at = next(at for at, run in updates if run.step and run.step.kind == "question")
     early_faults = [at for at in read_fault_times(demo) if final_run.started_at <= at < int(question_shown_at)]
-    # The election's question is about the picture of its faults.
-    assert not early_faults or name == "two-leaders", "a question must be shown before any fault"
+    # The election's question is about the picture of its faults, and tasks do not wait for an answer.
+    assert not early_faults or name in ("two-leaders", "master-worker"), "a question must be shown before any fault"
     for step in steps:
         if step.picture.messages:
             roles.assert_matches(step.picture.messages, step.picture.at)
@@ -314,6 +326,30 @@ async def test_restarted_bridge_resets_the_lab_after_an_interrupted_run(
     assert (final_run.name, final_run.state) == ("quorum", "failed")
     assert "after restarting" in final_run.message
     assert await asyncio.to_thread(capture_state, demo) == before
+
+
+async def test_master_worker_scenario_passes_right_after_a_run_that_a_crash_interrupted(
+    demo: Command, scenario_client: ScenarioClient
+) -> None:
+    """The workers of the first run still have tasks. They must not delay the tasks of the second run."""
+    before = await asyncio.to_thread(capture_state, demo)
+    crash = on_activity("Waiting for", lambda _: os.kill(demo.running()["bridge"], signal.SIGKILL))
+    with pytest.raises(ScenarioUnavailableError):
+        await scenario_client.run_scenario("master-worker", crash)
+    await wait_for_finished_run(demo)
+    assert await asyncio.to_thread(capture_state, demo) == before
+    pictures: list[Picture] = []
+    async with open_scenario_client(demo) as restarted:
+        final_run = await restarted.run_scenario(
+            "master-worker", lambda run: pictures.extend([run.step.picture] if run.step else [])
+        )
+    assert final_run.state == "passed", final_run.message
+    assert any(map(has_task_moved_from_a_killed_worker, pictures))
+    stages = [[task.stage for row in picture.task_rows for task in row.tasks] for picture in pictures]
+    assert ["waiting"] * 6 in stages
+    assert stages[-1] == ["done"] * 6
+    assert await asyncio.to_thread(capture_state, demo) == before
+    await asyncio.to_thread(demo.wait_until_web_reaches_bridge)
 
 
 @pytest.mark.thorough

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import base64
 import time
 from collections.abc import Awaitable, Callable
 from io import BytesIO
@@ -17,6 +18,7 @@ from zkbridge.lab.scenarios.driver import ScenarioContext
 from zkbridge.lab.scenarios.engine import ScenarioEngine
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
 from zkbridge.lab.variants import HERD
+from zkbridge.lab.workload.model import WorkloadSpec, encode_json
 from zkbridge.protocol.base import ErrorInfo, Message, Ms
 from zkbridge.protocol.classroom import AskQuestion, Classroom, CloseVoting
 from zkbridge.protocol.ensemble import Ensemble, Quorum, Server
@@ -49,6 +51,7 @@ class FakeLab:
         self.faults: dict[str, Fault] = {}
         self.state = "live"
         self.workload = ""
+        self.workload_spec = WorkloadSpec()
         self.poll = Poll()
         self.calls: list[str] = []
         self.refused_method: str = ""
@@ -113,6 +116,9 @@ class FakeLab:
             else:
                 self.poll.skip()
             return Result(call.id, value={})
+        if call.method == "znode.read":
+            data = base64.b64encode(encode_json(self.workload_spec)).decode()
+            return Result(call.id, value={"path": call.params["path"], "exists": True, "data": data})
         self.calls.append(f"{call.method} {call.params.get('id', '')}".strip())
         if call.method == self.refused_method:
             return Result(call.id, problem=ErrorInfo("failed", "It did not work."))

@@ -10,7 +10,9 @@ import pytest
 from tests.support.polling import until
 from tests.unit.zkbridge.lab.scenarios.support import EngineHarness, break_lab
 from zkbridge.lab.scenarios.engine import ABANDONED_AFTER_MS
+from zkbridge.lab.scenarios.restore import SCENARIO_WORKLOAD
 from zkbridge.lab.scenarios.script import Question, Script
+from zkbridge.lab.workload.model import WorkloadSpec
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.classroom import AnswerQuestion, AskQuestion
 from zkbridge.protocol.scenarios import ScenarioTarget, ShowStep, Step
@@ -142,3 +144,13 @@ async def test_any_option_can_come_first(harness: EngineHarness) -> None:
     for _ in range(100):
         script.ask()
     assert {step.question.options[0] for step in script.steps} == set(QUESTION.options)
+
+
+@pytest.mark.parametrize(("tasks", "is_cleared"), [(SCENARIO_WORKLOAD.tasks, True), (1_000, False)])
+async def test_reset_clears_only_the_workload_of_a_scenario(
+    harness: EngineHarness, tasks: int, is_cleared: bool
+) -> None:
+    harness.lab.workload_spec = WorkloadSpec(tasks=tasks, work=SCENARIO_WORKLOAD.task_duration_ms, state="creating")
+    await harness.engine.reset(ScenarioTarget())
+    await harness.wait_for_end()
+    assert ("workload.clear" in harness.lab.calls) == is_cleared
