@@ -85,7 +85,10 @@ def test_documented_commands_parse() -> None:
 def test_commands_in_messages_parse() -> None:
     commands = []
     for file in (*ROOT.glob("dashboard/**/*.py"), *ROOT.glob("zkbridge/**/*.py")):
-        for node in ast.walk(ast.parse(file.read_text())):
+        source = file.read_text()
+        if "zooscope " not in source and "CLI_COMMAND" not in source:
+            continue
+        for node in ast.walk(ast.parse(source)):
             if isinstance(node, ast.Constant | ast.JoinedStr):
                 # Values that are only known at run time are left out, together with the rest of the command.
                 text = ast.unparse(node).replace("{CLI_COMMAND}", "zooscope").replace("\\'", "'")

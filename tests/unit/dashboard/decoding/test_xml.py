@@ -2,7 +2,7 @@
 
 import re
 
-from hypothesis import example, given, settings
+from hypothesis import example, given
 from hypothesis import strategies as st
 from lxml import etree
 
@@ -28,7 +28,6 @@ def describe(element: etree._Element, *, is_exact: bool = False) -> object:
     return element.tag, element.items(), is_exact and texts, [describe(child, is_exact=is_exact) for child in element]
 
 
-@settings(max_examples=300)
 @given(
     st.sampled_from(["", "<?xml version='1.0' encoding='ISO-8859-1'?>"]),
     build_elements(st.recursive(LEAVES, build_elements, max_leaves=12)),

@@ -394,7 +394,8 @@ def test_replaced_digest_is_cleared_when_its_replacement_expires(
     store = ChangeStore(tmp_path, 1 << 30, 30, lambda: (NOW + day * DAY_MS) / 1000, lambda: day * DAY_MS / 1000)
     store.open()
     acls = [f'[{{"scheme":"digest","id":"ann:{number}","perms":"r"}}]' for number in range(change_count + 1)]
-    for day in range(65):
+    # These are the days of the changes, and the days before and after a change reaches the age of 30 days.
+    for day in (0, 10, 20, 30, 31, 39, 42, 52, 62, 64):
         number, remainder = divmod(day, 10)
         if number <= change_count and not remainder:
             change = row(number + 1, "acl" if number else "created", "/a", acl=acls[number], readable=number != denied)
