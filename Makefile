@@ -266,6 +266,7 @@ check: .venv/.zooscope-test $(NODE) schemas
 	nice .venv/bin/ruff check .
 	nice .venv/bin/ruff format --check .
 	nice .venv/bin/python -m mypy
+	nice .venv/bin/python -m pytest tests/architecture
 	cd static && nice npm run --silent check
 
 bench: NEEDS += chromium redis

@@ -19,7 +19,7 @@ from django.conf import settings
 from dashboard.cli import config_reference
 from dashboard.management import endpoint_schema, message_reference
 from tests import ROOT
-from tests.unit.upgrades import formats
+from tests.integration.upgrades import formats
 from tests.unit.zkbridge.features.znodes import children_fixture
 from zkbridge.features.health.check import Check
 from zkbridge.features.health.rule_kinds import KINDS

@@ -15,10 +15,10 @@ from urllib.request import Request, urlopen
 import pytest
 
 from dashboard.api import api
+from tests.integration.upgrades import support
 from tests.support.cli import manage, serving
 from tests.support.signed_in_user import SignedInUser
 from tests.support.timeouts import TIMEOUT_SECONDS
-from tests.unit.upgrades import support
 from zkbridge.protocol.calls import LAB_PERMISSIONS
 
 LAB_NAME = re.compile("|".join(map(re.escape, (*LAB_PERMISSIONS, "classroom.open", "workload.start", "/classroom"))))

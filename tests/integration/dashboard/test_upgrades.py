@@ -13,9 +13,9 @@ from pathlib import Path
 import pytest
 
 from tests import ROOT
+from tests.integration.upgrades import support
 from tests.support.stack import MANAGE
 from tests.support.timeouts import TIMEOUT_SECONDS
-from tests.unit.upgrades import support
 from zkbridge.protocol.calls import LAB_PERMISSIONS, PERMISSIONS, VIEW
 
 # Follows the recipe for a new permission, with a copy of the migrations.

@@ -16,11 +16,11 @@ import pytest
 import yaml
 
 from tests import ROOT
+from tests.integration.upgrades import support
 from tests.long.release.containers import IMAGE_UID, Container, build_image, create_container, is_ready, run
 from tests.support.ensemble import RunningEnsemble
 from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
-from tests.unit.upgrades import support
 from zkbridge.launcher.ports import free_ports
 
 CHART = ROOT / "deploy/chart"

@@ -15,11 +15,11 @@ import pytest
 
 from dashboard.decoding.service import SMALL_VALUE_BYTES
 from tests import ROOT
+from tests.integration.upgrades import support
 from tests.long.release.containers import is_ready, run
 from tests.support.ensemble import RunningEnsemble
 from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
-from tests.unit.upgrades import support
 from zkbridge.launcher.ports import free_ports
 from zkbridge.storage.directory import WRITER_TIMEOUT_SECONDS
 

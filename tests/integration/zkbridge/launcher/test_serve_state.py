@@ -13,12 +13,12 @@ from pathlib import Path
 
 import pytest
 
+from tests.integration.upgrades import support
 from tests.support.cli import Client, Command, manage, serving
 from tests.support.ensemble import RunningEnsemble
 from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.timeouts import TIMEOUT_SECONDS
-from tests.unit.upgrades import support
 from zkbridge import files
 from zkbridge.launcher import state_layout
 from zkbridge.launcher.ports import free_ports

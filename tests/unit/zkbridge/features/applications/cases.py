@@ -452,3 +452,6 @@ CASES = [
         message_after="n2:6627 is the leading Nimbus. 1 supervisor, 1 topology.",
     ),
 ]
+
+
+DUBBO_URL = "dubbo%3A%2F%2Fh{0}%3A20880%2Forg.Shop%3Ftimestamp%3D179763961204{0}"

@@ -9,7 +9,6 @@ from __future__ import annotations
 import json
 import sys
 import time
-from collections.abc import Callable
 from importlib.metadata import EntryPoint
 from types import ModuleType
 from typing import Any
@@ -21,9 +20,19 @@ from hypothesis import assume, example, given, settings
 from hypothesis import strategies as st
 
 from tests import ROOT
-from tests.support.operations import count_lines
 from tests.support.results import numbers_in
-from tests.unit.zkbridge.features.applications.cases import CASES, A, B, C, Case, Layout, latch, solr_state, to_json
+from tests.unit.zkbridge.features.applications.cases import (
+    CASES,
+    DUBBO_URL,
+    A,
+    B,
+    C,
+    Case,
+    Layout,
+    latch,
+    solr_state,
+    to_json,
+)
 from tests.unit.zkbridge.features.applications.support import (
     build_tree,
     create_znode,
@@ -34,7 +43,6 @@ from tests.unit.zkbridge.features.applications.support import (
 from zkbridge.features.applications import registry
 from zkbridge.features.applications.declarations import ApplicationStatus, Declaration, ZnodeView
 from zkbridge.features.applications.detector import EMPTY_RETENTION_MS, ApplicationDetector
-from zkbridge.features.applications.tallies import MAX_COUNTED_PER_REFRESH
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import format_hex
@@ -94,7 +102,6 @@ def test_members_leader_and_message_before_and_after_failover(case: Case) -> Non
 
 
 REGION_SERVER_NAME = "rs{0},16020,179763961204{0}"
-DUBBO_URL = "dubbo%3A%2F%2Fh{0}%3A20880%2Forg.Shop%3Ftimestamp%3D179763961204{0}"
 
 # Layouts that could be mistaken for an election or for another application, each with the groups that are expected.
 MISLEADING_LAYOUTS: dict[str, tuple[Layout, dict[str, tuple[str, ...]]]] = {
@@ -490,30 +497,6 @@ def test_status_is_unknown_until_the_full_data_is_fetched() -> None:
     assert get_status() == ("critical", down)
 
 
-@pytest.mark.parametrize(
-    "path", [f"/dubbo/org.{{0}}/providers/{DUBBO_URL}", "/ch/tables/{0}/1/replicas/r{1}/is_active"]
-)
-def test_evaluation_cost_is_linear_in_the_size_of_an_application(path: str) -> None:
-
-    def cost(size: int) -> int:
-        detector = ApplicationDetector(build_tree(*((path.format(n, n % 9), 1 + n % 99, b"") for n in range(size))))
-        return count_lines(detector.rescan) + count_lines(lambda: detector.refresh(0.0))
-
-    assert cost(800) < 10 * cost(100)
-
-
-def test_detection_cost_is_linear_in_the_number_of_applications() -> None:
-    def cost(number: int) -> int:
-        tree = build_tree(persistent=tuple(f"/t/{item}/master_status/app_1" for item in range(number)))
-        detector = ApplicationDetector(tree)
-        detector.rescan()
-        lines = count_lines(lambda: detector.refresh(0.0))
-        assert len([*detector.groups()]) == number
-        return lines
-
-    assert cost(800) < 10 * cost(100)
-
-
 def test_application_with_many_children_is_reevaluated_less_often() -> None:
     tree = build_tree(persistent=("/flink/jobgraphs",))
     tree.apply({f"/flink/jobgraphs/{item}": Znode() for item in range(5_000)})
@@ -538,51 +521,6 @@ def test_detection_time_does_not_depend_on_name_length() -> None:
     long_name_seconds = min(measure_cpu_seconds(400_000) for _ in range(2))
     short_name_seconds = min(measure_cpu_seconds(100) for _ in range(3))
     assert long_name_seconds < 0.25 + 4 * short_name_seconds
-
-
-def test_partition_change_does_not_recount_all_partitions() -> None:
-    topics = {f"t{number}": {str(partition): [1, 2] for partition in range(100)} for number in range(100)}
-    tree = build_tree(("/brokers/ids/1", A, b"{}"), ("/brokers/ids/2", B, b"{}"), ("/controller", A, b"{}"))
-    states = {"/brokers/topics": Znode()}
-    for topic, partitions in topics.items():
-        path = f"/brokers/topics/{topic}"
-        states |= {path: Znode(data=to_json(partitions=partitions)), f"{path}/partitions": Znode()}
-        for partition in partitions:
-            states[f"{path}/partitions/{partition}"] = Znode()
-            states[f"{path}/partitions/{partition}/state"] = Znode(data=to_json(leader=1, isr=[1, 2]))
-    tree.apply(states)
-    detector = ApplicationDetector(tree)
-
-    def cost(work: Callable[[], object]) -> int:
-        return count_lines(work) + count_lines(lambda: detector.refresh(0.0))
-
-    def fail(number: int) -> None:
-        path = f"/brokers/topics/t{number}/partitions/7/state"
-        tree.apply({path: Znode(mzxid=number + 1, data=to_json(leader=-1, isr=[1]))})
-        detector.on_changes([Change(1, 0.0, "data", path)])
-
-    full_scan_cost = cost(detector.rescan)
-    group = detector.get("/")
-    assert group is not None, "counting the partitions must be spread over several refreshes"
-    assert (group.state, list_problems(group)) == ("unknown", []), (
-        "counting the partitions must be spread over several refreshes"
-    )
-    full_scan_cost += sum(cost(lambda: None) for _ in range(10_000 // MAX_COUNTED_PER_REFRESH))
-    change_cost = sorted(cost(lambda number=number: fail(number)) for number in range(50))[25]  # type: ignore[misc]
-    group = detector.get("/")
-    assert group is not None
-    assert [numbers_in(problem) for problem in list_problems(group)] == [[50]]
-    assert change_cost < full_scan_cost / 500
-    tree.apply({"/brokers/topics/t1": Znode(data=to_json(partitions=dict.fromkeys(topics["t1"], [1, 2, 3])))})
-    detector.on_changes([Change(1, 0.0, "data", "/brokers/topics/t1")])
-    detector.refresh(0.0)
-    group = detector.get("/")
-    assert group is not None, (
-        "assigning a third replica must make each partition of t1 that has a leader under-replicated"
-    )
-    assert list_problems(group)[1] == "99 partitions are under-replicated.", (
-        "assigning a third replica must make each partition of t1 that has a leader under-replicated"
-    )
 
 
 @settings(max_examples=50)

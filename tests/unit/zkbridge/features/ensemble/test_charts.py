@@ -2,69 +2,14 @@
 
 from __future__ import annotations
 
-import random
-
-import msgspec
 import pytest
 
 from tests.support.simulated_cluster import SimulatedCluster
 from tests.unit.zkbridge.features.ensemble.external_cluster import UP, ExternalCluster
+from tests.unit.zkbridge.features.ensemble.measured_cluster import MeasuredCluster
 from zkbridge.features.ensemble.time_series import MAX_SERIES_PER_RANKING, TimeSeries
-from zkbridge.model.observations import FaultCounters, Member, MetricSummary, Probe, ServerMetricsReport, SessionStatus
-from zkbridge.protocol.charts import Charts
-from zkbridge.protocol.frames import Delta
-from zkbridge.protocol.patch import create_patch
+from zkbridge.model.observations import FaultCounters, MetricSummary, ServerMetricsReport, SessionStatus
 from zkbridge.protocol.topics import InvalidTopicError, parse_topic
-
-
-class MeasuredCluster(SimulatedCluster):
-    """A cluster whose servers report randomly varying latency and lag."""
-
-    def __init__(self, servers: int, reports_totals: bool = True) -> None:
-        super().__init__()
-        self.reports_totals = reports_totals
-        self.requests = MetricSummary(0, 0.0)
-        self.servers = [str(number) for number in range(1, servers + 1)]
-        self.down: set[str] = set()
-        self.random = random.Random(7)  # noqa: S311 - test data
-
-    def advance_one_second(self) -> None:
-        self.now += 1_000
-        probes = []
-        for server_id in self.servers:
-            member = Member(server_id, "h", 1)
-            if server_id in self.down:
-                probes.append(Probe(member, self.now, reason="connection refused"))
-                continue
-            mode = "leader" if server_id == "2" else "follower"
-            lag = self.random.randrange(3) if mode == "follower" else 0
-            probes.append(
-                Probe(
-                    member,
-                    self.now,
-                    mode,
-                    zxid=(5 << 32) + 1_000 - lag,  # type: ignore[arg-type]
-                    latency=round(0.4 + self.random.random() / 10, 4),
-                    connections=3,
-                    outstanding=0,
-                )
-            )
-        self.requests = MetricSummary(self.requests.count + 10, self.requests.total_ms + 4 + self.random.random())
-        for server_id in self.servers:
-            totals = self.requests if self.reports_totals else None
-            self.inputs.server_metrics.send(ServerMetricsReport(server_id, self.now, requests=totals), self.now)
-        self.inputs.probes.send(tuple(probes), self.now)
-        self.inputs.tick.send(self.now)
-
-    def charts(self, span: str = "10m") -> Charts:
-        value = self.value(f"charts?span={span}")
-        assert isinstance(value, Charts)
-        return value
-
-    def cells(self, span: str = "10m") -> list[dict[tuple[str, str], str]]:
-        charts = self.charts(span)
-        lines = [(line.kind, line.server) for line in charts.series]
-        return [dict(zip(lines, row.split(" "), strict=False)) for row in charts.rows.values()]
 
 
 def test_charts_include_server_metrics_and_the_change_rate() -> None:
@@ -166,26 +111,6 @@ def test_one_second_spike_survives_downsampling() -> None:
         cluster.advance_one_second()
     assert max(float(row["change_rate", ""].split("/")[-1]) for row in cluster.cells("24h")) == 500
     assert max(float(row["change_rate", ""].split("/")[-1]) for row in cluster.cells("2h")) == 500
-
-
-@pytest.mark.parametrize(("servers", "max_bytes"), [(3, 200), (7, 400)])
-def test_each_chart_update_is_small(servers: int, max_bytes: int) -> None:
-    cluster = MeasuredCluster(servers)
-    for _ in range(605):
-        cluster.advance_one_second()
-    before = msgspec.to_builtins(cluster.charts())
-    assert len(before["rows"]) == 600
-    sent_bytes = 0
-    for _ in range(20):
-        cluster.advance_one_second()
-        value = msgspec.to_builtins(cluster.charts())
-        patch = create_patch(before, value)
-        assert len(patch["rows"]) == 2, "a patch must only add one row and remove one row"
-        assert set(patch) == {"rows"}, "a patch must only add one row and remove one row"
-        sent_bytes += len(msgspec.json.encode(Delta("charts?span=10m", 1, 100_000, patch)))
-        before = value
-    assert sent_bytes / 20 < max_bytes
-    assert len(msgspec.json.encode(before)) < 600 * max_bytes, "the full value of the topic must stay small"
 
 
 def test_24_hour_chart_is_updated_only_when_a_time_bucket_ends() -> None:

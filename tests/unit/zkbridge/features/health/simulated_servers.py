@@ -10,6 +10,8 @@ from typing import Any
 from msgspec.structs import replace
 
 from tests.support.simulated_cluster import SimulatedCluster
+from tests.unit.zkbridge.features.applications.cases import A, B
+from tests.unit.zkbridge.features.applications.test_solr import make_state
 from zkbridge.features.health.releases import TABLE_DATE
 from zkbridge.model.observations import FaultCounters, Member, MetricSummary, Probe, ServerMetricsReport, SessionStatus
 from zkbridge.protocol.problems import Health, Problem
@@ -115,3 +117,18 @@ class SimulatedServers(SimulatedCluster):
     def _list_problems(self, check: str) -> list[Problem]:
         problems = [*self.health.problems, *self.health.advice, *self.features.health.security_report.advice]
         return [problem for problem in problems if problem.check == check]
+
+
+STATE = "collections/products/state.json"
+
+
+# PULL replicas cannot lead, so no election is under way.
+LEADERLESS = make_state("").replace(b'"leader"', b'"type": "PULL", "leader"')
+
+
+def start_solr(servers: SimulatedServers, root: str = "/solr", state: bytes = make_state("a")) -> None:
+    """Create the znodes of a Solr cluster with the nodes "a" and "b"."""
+    servers.put(f"{root}/live_nodes/a:8983_solr", b"", A)
+    servers.put(f"{root}/live_nodes/b:8983_solr", b"", B)
+    servers.put(f"{root}/overseer_elect/leader", b"", A)
+    servers.put(f"{root}/{STATE}", state)

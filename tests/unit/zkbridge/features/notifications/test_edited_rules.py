@@ -14,9 +14,9 @@ from unittest import mock
 
 import pytest
 
+from tests.integration.upgrades import support
 from tests.support.simulated_cluster import SimulatedCluster
 from tests.support.stored_state import read_files
-from tests.unit.upgrades import support
 from zkbridge.common.alert_rules import MAX_NAME_LENGTH, MAX_RULES, parse_rules
 from zkbridge.features.notifications import rule_store
 from zkbridge.features.notifications.messages import Notification

@@ -1,4 +1,4 @@
-"""The saved state of each release, and what `tests.unit.upgrades.generate` put in it."""
+"""The saved state of each release, and what `tests.integration.upgrades.generate` put in it."""
 
 from __future__ import annotations
 

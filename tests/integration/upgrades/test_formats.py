@@ -7,7 +7,7 @@ from typing import Any, Literal
 import msgspec
 import pytest
 
-from tests.unit.upgrades.formats import describe, describe_types, find_incompatibilities, get_saved_path
+from tests.integration.upgrades.formats import describe, describe_types, find_incompatibilities, get_saved_path
 from zkbridge.features.history.migration import FORMATS
 from zkbridge.protocol.schema import TOPIC_VALUES
 from zkbridge.storage.database import DATABASE_FORMAT

@@ -1,4 +1,4 @@
-"""Save the state of this release in ``releases/``: ``python -m tests.unit.upgrades.generate VERSION``.
+"""Save the state of this release in ``releases/``: ``python -m tests.integration.upgrades.generate VERSION``.
 
 This runs ``zooscope serve`` against a real ensemble, and uses it until every store has data. It also updates the
 descriptions of the formats, so that the guard protects the optional fields that this release has added.
@@ -20,12 +20,12 @@ import time
 from pathlib import Path
 from typing import Any
 
+from tests.integration.upgrades import formats, support
 from tests.support.cli import Command, manage
 from tests.support.ensemble import RunningEnsemble
 from tests.support.polling import wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stored_state import dump_cells
-from tests.unit.upgrades import formats, support
 from zkbridge.features.history.migration import FORMATS, migrate_directory
 from zkbridge.storage.directory import StorageError
 

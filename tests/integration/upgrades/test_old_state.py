@@ -11,7 +11,7 @@ import pytest
 
 from dashboard.cli import state
 from dashboard.cli.startup import check_layout
-from tests.unit.upgrades import support
+from tests.integration.upgrades import support
 from zkbridge.common.clusters import Cluster, ConfigError
 from zkbridge.features.history.change_tables import CHANGES_FORMAT
 from zkbridge.features.history.migration import migrate_directory

@@ -17,9 +17,9 @@ from django.db.migrations.recorder import MigrationRecorder
 
 from dashboard.core import database as web_database
 from tests import ROOT
+from tests.integration.upgrades import support
 from tests.support.cli import invoke
 from tests.support.stored_state import dump_cells
-from tests.unit.upgrades import support
 from tests.unit.zkbridge.storage.test_records import BridgeRun
 from zkbridge.features.history import change_tables, migration
 from zkbridge.features.history.change_store import ChangeStore

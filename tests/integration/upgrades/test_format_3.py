@@ -9,8 +9,8 @@ from pathlib import Path
 import duckdb
 import pytest
 
+from tests.integration.upgrades import support
 from tests.support.simulated_history import START_MS, SimulatedHistory
-from tests.unit.upgrades import support
 from zkbridge.features.history import migration
 from zkbridge.features.history.change_tables import CHANGES_FILE, HASHES
 from zkbridge.features.history.format_3 import COPY_DIRECTORY

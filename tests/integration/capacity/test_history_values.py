@@ -238,3 +238,26 @@ def test_failed_write_is_retried_once(store: ChangeStore, monkeypatch: pytest.Mo
     with pytest.raises(StorageError):
         run_worker(store, monkeypatch, *(Append([row(zxid, "data", "/a")], NOW) for zxid in (1, 2)))
     assert [change.zxid for change in store.reader.read(ReadChanges("/a")).rows] == [1]
+
+
+def test_files_stay_within_the_disk_budget(tmp_path: Path) -> None:
+    budget_bytes = 64 << 20
+    batch_rows = 2_000
+    batch_count = 16
+    store = ChangeStore(tmp_path, budget_bytes, 30, lambda: NOW / 1000)
+    store.open()
+    rng = random.Random(1)
+    for batch in range(batch_count):
+        store.writer.append(
+            [
+                row(batch * batch_rows + index, "data", f"/{index % 50}", rng.randbytes(1_500))
+                for index in range(batch_rows)
+            ],
+            NOW,
+        )
+        store.retention.run_maintenance()
+        assert sum(file.stat().st_size for file in tmp_path.iterdir()) < budget_bytes
+    result = store.reader.read(ReadChanges("/7", limit=10_000, include_gaps=True)).rows
+    assert result[-1].zxid == batch_count * batch_rows - 43
+    assert batch_rows // 50 < sum(change.data is not None for change in result) < batch_count * batch_rows // 50
+    store.close()

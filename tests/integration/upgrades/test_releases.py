@@ -17,8 +17,8 @@ import msgspec
 import pytest
 
 from tests import ROOT
+from tests.integration.upgrades import support
 from tests.support.simulated_history import START_MS, SimulatedHistory
-from tests.unit.upgrades import support
 from zkbridge.bridge import Bridge, BridgeConfig
 from zkbridge.features.history import lifetimes
 from zkbridge.features.history.change_tables import CHANGES_FILE, ChangeTables

@@ -1,0 +1,1 @@
+"""The rules for the structure of the source code. ``make check`` runs them."""
