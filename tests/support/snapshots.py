@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import struct
 import zlib
 from pathlib import Path
@@ -11,8 +12,8 @@ _STAT = struct.Struct("!qqqqiiiqq")
 _VERSION_INDEX = 4
 _CVERSION_INDEX = 5
 
-# These bytes follow the checksum at the end of a snapshot.
-_TRAILER = struct.pack("!i", 1) + b"/"
+# These bytes follow each checksum in a snapshot.
+_END_MARKER = struct.pack("!i", 1) + b"/"
 
 
 def set_version(home: Path, path: str, version: int) -> None:
@@ -28,6 +29,13 @@ def set_sequence_number(home: Path, path: str, number: int) -> None:
 def _set_stat_field(home: Path, path: str, index: int, value: int) -> None:
     file = max((home / "data/version-2").glob("snapshot.*"), key=lambda snapshot: int(snapshot.suffix[1:], 16))
     content = bytearray(file.read_bytes())
+    # ZooKeeper 3.9 appends the last zxid and a second checksum. If either checksum is wrong, it uses an older snapshot.
+    checksum_offsets = [
+        start
+        for marker in re.finditer(re.escape(_END_MARKER), content)
+        if content[(start := marker.start() - 8) : marker.start()] == struct.pack("!q", zlib.adler32(content[:start]))
+    ]
+    assert checksum_offsets, "the snapshot must have a checksum"
     name = struct.pack("!i", len(path)) + path.encode()
     offset = content.index(name) + len(name)
     (length,) = struct.unpack_from("!i", content, offset)
@@ -35,7 +43,6 @@ def _set_stat_field(home: Path, path: str, index: int, value: int) -> None:
     stat = list(_STAT.unpack_from(content, offset))
     stat[index] = value
     _STAT.pack_into(content, offset, *stat)
-    end = len(content) - len(_TRAILER) - 8
-    assert content.endswith(_TRAILER), "the snapshot must end with a checksum and the trailer"
-    struct.pack_into("!q", content, end, zlib.adler32(content[:end]))
+    for start in checksum_offsets:
+        struct.pack_into("!q", content, start, zlib.adler32(content[:start]))
     file.write_bytes(content)
