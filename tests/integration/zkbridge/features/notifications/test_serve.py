@@ -16,7 +16,7 @@ from tests.support.ensemble import RunningEnsemble
 from tests.support.polling import wait_for
 from tests.support.receiver import Receiver
 from tests.support.signed_in_user import SignedInUser
-from tests.unit.zkbridge.features.applications.test_solr import make_state
+from tests.unit.zkbridge.features.applications.cases import make_state
 from zkbridge.launcher.ports import free_ports
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]

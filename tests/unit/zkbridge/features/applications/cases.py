@@ -455,3 +455,12 @@ CASES = [
 
 
 DUBBO_URL = "dubbo%3A%2F%2Fh{0}%3A20880%2Forg.Shop%3Ftimestamp%3D179763961204{0}"
+
+
+def make_state(leader: str, shard_state: str = "active", **options: object) -> bytes:
+    """Return the state.json of a Solr collection whose one shard has active replicas on nodes "a" and "b"."""
+    replicas = {
+        f"core_{node}": {"node_name": f"{node}:8983_solr", "state": "active", "leader": str(node == leader).lower()}
+        for node in "ab"
+    }
+    return to_json(products={"shards": {"shard1": {"state": shard_state, "replicas": replicas}}, **options})

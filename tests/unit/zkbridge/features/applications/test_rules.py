@@ -22,8 +22,7 @@ from tests.unit.zkbridge.features.applications.cases import (
 )
 from tests.unit.zkbridge.features.applications.support import build_tree, start_cluster
 from tests.unit.zkbridge.features.applications.test_states import BY_TITLE, get_group
-from tests.unit.zkbridge.features.health.simulated_servers import SimulatedServers, persist_health
-from tests.unit.zkbridge.features.health.test_applications import LEADERLESS, STATE
+from tests.unit.zkbridge.features.health.simulated_servers import LEADERLESS, STATE, SimulatedServers, persist_health
 from zkbridge.features.applications.brief_locks import LOCK_WAIT_MS
 from zkbridge.features.applications.deadlines import RETRY_MS
 from zkbridge.features.applications.detector import ApplicationDetector

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.unit.zkbridge.features.applications.cases import A, B, to_json
+from tests.unit.zkbridge.features.applications.cases import A, B, make_state, to_json
 from tests.unit.zkbridge.features.applications.support import build_tree, list_problems, run_detector
 from tests.unit.zkbridge.features.applications.tables import Application
 from tests.unit.zkbridge.features.events.support import read_events
@@ -18,15 +18,6 @@ STATE_PATH = "/solr/collections/products/state.json"
 NO_LEADER = "1 shard of collection products has no leader."
 ON_DEAD_NODE = "1 replica of collection products is on a node that is not live."
 INACTIVE = "1 replica of collection products is not active, though its node is live."
-
-
-def make_state(leader: str, shard_state: str = "active", **options: object) -> bytes:
-    """Return the state.json of a collection with one shard. The shard has active replicas on nodes "a" and "b"."""
-    replicas = {
-        f"core_{node}": {"node_name": f"{node}:8983_solr", "state": "active", "leader": str(node == leader).lower()}
-        for node in "ab"
-    }
-    return to_json(products={"shards": {"shard1": {"state": shard_state, "replicas": replicas}}, **options})
 
 
 def evaluate(state: bytes, *replica_states: str) -> Group:

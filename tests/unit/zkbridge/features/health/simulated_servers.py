@@ -10,8 +10,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from tests.support.simulated_cluster import SimulatedCluster
-from tests.unit.zkbridge.features.applications.cases import A, B
-from tests.unit.zkbridge.features.applications.test_solr import make_state
+from tests.unit.zkbridge.features.applications.cases import A, B, make_state
 from zkbridge.features.health.releases import TABLE_DATE
 from zkbridge.model.observations import FaultCounters, Member, MetricSummary, Probe, ServerMetricsReport, SessionStatus
 from zkbridge.protocol.problems import Health, Problem

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from tests.unit.zkbridge.features.applications.cases import A, B
-from tests.unit.zkbridge.features.applications.test_solr import make_state
+from tests.unit.zkbridge.features.applications.cases import A, B, make_state
 from tests.unit.zkbridge.features.health.simulated_servers import (
     LEADERLESS,
     STATE,
