@@ -52,7 +52,7 @@ def items(draw: st.DrawFn, path: str) -> ZnodeItem:
 @st.composite
 def subtrees(draw: st.DrawFn) -> list[ZnodeItem]:
     paths = {""}
-    for path in draw(st.lists(st.lists(segments, min_size=1, max_size=3), max_size=3)):
+    for path in draw(st.lists(st.lists(segments, min_size=1, max_size=3), max_size=8)):
         paths.update("/".join(path[: depth + 1]) for depth in range(len(path)))
     return [draw(items(path)) for path in sorted(paths, key=sort_key)]
 

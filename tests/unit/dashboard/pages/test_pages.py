@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import functools
 import json
 import re
 from collections.abc import Callable, Iterator
@@ -76,7 +75,6 @@ def iterate_routes(
             yield route, pattern.callback
 
 
-@functools.cache
 def get_sample_urls() -> dict[str, str]:
     """Return a matching URL for every route."""
 
