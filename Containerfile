@@ -14,6 +14,7 @@ RUN npm ci --no-audit --no-fund
 COPY static/ ./
 COPY docs/operations/health.md /source/docs/operations/
 COPY docs/guide/applications.md /source/docs/guide/
+COPY docs/teaching/self-study.md /source/docs/teaching/
 RUN npm run build
 
 FROM ${PYTHON_IMAGE} AS packages

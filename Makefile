@@ -17,7 +17,7 @@ PIP := .venv/bin/python -m pip -q --disable-pip-version-check
 INSTALL := $(PIP) install --constraint .constraints.txt
 TEST_PACKAGES := --editable '.[postgres,redis,sso]' --group test
 
-FRONTEND_SOURCES := $(shell find static/src -type f ! -name protocol.d.ts ! -name endpoints.d.ts 2>/dev/null) static/recording.html static/build.js static/build_reference.js docs/operations/health.md docs/guide/applications.md static/vite.config.ts static/tsconfig.json
+FRONTEND_SOURCES := $(shell find static/src -type f ! -name protocol.d.ts ! -name endpoints.d.ts 2>/dev/null) static/recording.html static/build.js static/build_reference.js docs/operations/health.md docs/guide/applications.md docs/teaching/self-study.md static/vite.config.ts static/tsconfig.json
 NODE := static/node_modules/.zooscope
 DIST := static/dist/.zooscope
 

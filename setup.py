@@ -17,7 +17,7 @@ ROOT = Path(__file__).resolve().parent
 PREBUILT = "static/prebuilt"
 
 # The front end includes these documentation pages, so its build needs copies.
-SERVED_PAGES = ("docs/operations/health.md", "docs/guide/applications.md")
+SERVED_PAGES = ("docs/operations/health.md", "docs/guide/applications.md", "docs/teaching/self-study.md")
 
 NODE_REQUIREMENT = "Building Zooscope's front end requires Node.js 20.19, or 22.12 or newer"
 

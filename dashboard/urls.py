@@ -61,6 +61,12 @@ urlpatterns: list[URLPattern | URLResolver] = [
 
 lab_urlpatterns = [
     path("lab", views.shell_view, name="lab"),
+    path(
+        "lab/self-study",
+        documentation.documentation_view,
+        {"page": "self_study", "title": "Self-study"},
+        name="self-study",
+    ),
     path("classroom", views.shell_view, name="classroom"),
     path("phone", views.phone_view, name="phone"),
     path("phone/<str:token>", views.phone_invite_view, name="take-part"),

@@ -20,7 +20,11 @@ const renderer = {
   image: () => "",
 };
 
-const PAGES = { health_reference: "operations/health.md", applications_guide: "guide/applications.md" };
+const PAGES = {
+  health_reference: "operations/health.md",
+  applications_guide: "guide/applications.md",
+  self_study: "teaching/self-study.md",
+};
 
 export function buildDocumentation() {
   for (const [name, source] of Object.entries(PAGES)) {

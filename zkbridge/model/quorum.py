@@ -317,7 +317,7 @@ def _describe_shortfall(rule: QuorumRule, quorum: Quorum, up: Collection[str]) -
     if not quorum.membership_known:
         return []
     if quorum.up >= quorum.required and not quorum.uncertain:
-        return ["Enough servers are up, but there is no quorum leader. Writes fail until one is elected."]
+        return ["Enough servers are up, but there is no quorum leader. Reads and writes fail until one is elected."]
     if quorum.uncertain:
         return ["Too few servers respond to determine whether there is a quorum."]
     if rule.unit != "groups":

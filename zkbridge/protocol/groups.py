@@ -133,7 +133,7 @@ class Group(Message, frozen=True):
     In such a queue, the first member is the leader or holds the lock, and the others wait.
     """
     first_by_name: Path = ""
-    """In the demo's ``/election``: the candidate whose name sorts first, if another one has the lowest number.
+    """In the demo's ``/election`` and ``/election-*``: the first candidate by name, if another has the lowest number.
 
     Who leads then depends on how the programs sort, so ``leader`` is empty.
     """

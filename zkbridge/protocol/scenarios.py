@@ -215,7 +215,7 @@ class FinishedRun(Message, frozen=True):
     ended_at: Ms
     message: str = ""
     session: Hex = ""
-    """The last session of the client that ``my-client`` tested."""
+    """The last session of the client that ``my-client`` tested. Empty if the test itself failed."""
 
 
 class Scenarios(Message, frozen=True):

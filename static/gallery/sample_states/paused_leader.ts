@@ -52,7 +52,7 @@ function pausedSummary(): Summary {
       nodePart(LEADER_ID),
       textPart(" was paused "),
       markerPart(stepNumber),
-      textPart(". Its session is still alive: after 4 s without a heartbeat, ZooKeeper deletes its znodes."),
+      textPart(". Its session is still alive: 4 s after its last heartbeat, ZooKeeper deletes its znodes."),
     ],
     markers: [{ number: stepNumber, at: PAUSED_AT, target_kind: "node", target: LEADER_ID, label: "paused" }],
   };

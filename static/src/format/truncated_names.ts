@@ -1,17 +1,20 @@
 // Truncates long names in the middle, as text or with CSS, because many names differ only near the end.
 import { html, type TemplateResult } from "lit";
 import { escapeInvisible } from "./names";
+import { parseSequentialName } from "./sequential_names";
 
 /**
  * Returns the index of the word or number in which `text` first differs from its most similar sibling, or 0 if it has
  * no siblings. For "service-billing" next to "service-backup", that is the index of "billing".
  */
-function findDistinctPart(text: string, siblings: readonly string[]): number {
+function findDistinctPart(text: string, siblings: readonly string[], maxSharedDigits = 12): number {
   let commonLength = 0;
   for (const sibling of siblings)
     if (sibling !== text) commonLength = Math.max(commonLength, commonPrefixLength(text, sibling));
-  // Back up to the start of that word or number, by at most 12 characters.
-  const partialWord = /(\p{L}{0,12}|\d{0,12})$/u.exec(text.slice(0, commonLength))![0];
+  // Back up to the start of that word or number, by at most 12 letters.
+  const partialWord = new RegExp(`(\\p{L}{0,12}|\\d{0,${maxSharedDigits}})$`, "u").exec(
+    text.slice(0, commonLength),
+  )![0];
   return commonLength - partialWord.length;
 }
 
@@ -94,14 +97,20 @@ function findTailStart(text: string, siblings: readonly string[]): number {
   return wouldHideDistinctWord ? distinctStart : defaultStart;
 }
 
+/** This keeps a port whole, but not a timestamp, whose end would be cut off. */
+const MAX_SHARED_DIGITS = 4;
+
 /**
  * Renders a member's name for a narrow place. It omits a URL's scheme, and gives up what it shares with `siblings`
- * first, so that "http://localhost:8081" can become "loc…8081".
+ * first, so that "http://localhost:8081" can become "loc…8081". "node_0000000012" always becomes "node_…12".
  */
 export function renderDistinctName(name: string, siblings: readonly string[]): TemplateResult {
   const shorten = (text: string): string => escapeInvisible(text).replace(/^https?:\/\/(?=.)/, "");
   const text = shorten(name);
-  const start = alignToCodePoint(text, findDistinctPart(text, siblings.map(shorten)));
+  const { prefix, zeros, digits } = parseSequentialName(text) ?? {};
+  if (zeros?.startsWith("0"))
+    return html`<span class="distinct-name is-numbered"><span>${prefix}</span><span>…${digits}</span></span>`;
+  const start = alignToCodePoint(text, findDistinctPart(text, siblings.map(shorten), MAX_SHARED_DIGITS));
   // A shorter first part would be no wider than its ellipsis.
   if (start < 4) return html`${text}`;
   return html`<span class="distinct-name"><span>${text.slice(0, start)}</span><span>${text.slice(start)}</span></span>`;

@@ -86,8 +86,11 @@ export function getLeaderQualifier({ connection }: ViewState): string {
   return connection.state === "NO QUORUM" || connection.state === "READ-ONLY" ? "last known " : "";
 }
 
-/** Returns what a node's application says about it, such as "region server". The lab's nodes describe themselves. */
-export function getMemberNote({ groups, status }: ViewState, { group = "", znode, session }: Node): string {
-  const members = status?.lab ? [] : (groups?.groups[group]?.members ?? []);
-  return members.find((member) => member.path === znode && member.session === session)?.note ?? "";
+/** Returns what a node's application says about it, such as "region server". In the lab, that is a worker's address. */
+export function getMemberNote({ groups, status }: ViewState, { group: path = "", name, znode, session }: Node): string {
+  const group = groups?.groups[path];
+  const { note = "", label = "" } =
+    group?.members.find((member) => member.path === znode && member.session === session) ?? {};
+  if (!status?.lab) return note;
+  return group?.kind === "registry" && label !== name ? label.replace(/^https?:\/\//, "") : "";
 }

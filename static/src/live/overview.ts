@@ -1,9 +1,30 @@
 // Decides what the overview page shows, and lets the lab and the classroom customize it without being imported.
-import type { Node, Summary } from "./protocol";
+import type { Group, Node, Summary } from "./protocol";
 import type { ViewState } from "./view";
 
 /** The path of the demo's election for the users' own programs. */
 export const OPEN_ELECTION = "/election";
+
+/** Returns whether a path in the demo belongs to the users' own programs, rather than to the lab or the classroom. */
+export function isUserPath(path: string): boolean {
+  return !/^\/(lab|class)(\/|$)/.test(path);
+}
+
+/** Returns the elections and locks in which the users' own programs have candidates. */
+export function getUserElections({ groups }: ViewState): Group[] {
+  return Object.values(groups?.groups ?? {}).filter(
+    ({ path, kind, members }) => isUserPath(path) && (kind === "election" || kind === "lock") && members.length > 0,
+  );
+}
+
+/** Returns the names of the clients that lead an election now. */
+export function getLeaderNames({ groups }: ViewState): string[] {
+  return Object.entries(groups?.leader_history ?? {}).flatMap(([path, terms]) =>
+    groups?.groups[path]?.kind === "election"
+      ? terms.filter(({ leader, until }) => leader && until === undefined).map(({ leader }) => leader)
+      : [],
+  );
+}
 
 /**
  * Returns whether the overview has a list of the applications that use ZooKeeper, instead of the diagram. The list is

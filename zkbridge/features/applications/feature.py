@@ -56,7 +56,7 @@ class ApplicationsFeature:
             lock_wait_ms=0 if shows_every_lock else LOCK_WAIT_MS,
             to_monotonic=context.to_monotonic,
         )
-        self.names = ClientNames(self.get_ephemerals)
+        self.names = ClientNames(self.get_ephemerals, uses_znode_names=profile.is_managed)
         self.history = GroupHistory(context, self.detector, self.names)
         self.is_loaded = False
         self.groups_changed: Signal[[GroupChanges, Ms]] = Signal()

@@ -107,6 +107,12 @@ class GroupReader:
             self._declarations[path] = declaration
         self._tallies.retain(path, declaration)
 
+    def _get_pinned(self, path: str) -> Declaration | None:
+        """Return the layout that is known to be at ``path``. The lab's /election-ann works like its /election."""
+        base, _, suffix = path.partition("-")
+        is_own_election = self._pinned.get(base) is course.ANY_ELECTION and "/" not in suffix
+        return course.ANY_ELECTION if is_own_election else self._pinned.get(path)
+
     def _candidate_declarations(self, path: str) -> list[Declaration]:
         """Return the declarations that may apply at ``path``, best first.
 
@@ -121,7 +127,7 @@ class GroupReader:
 
         matched = self._matches.get(path)
         candidates = sorted(matched, key=rank)
-        if (pinned := self._pinned.get(path)) is not None:
+        if (pinned := self._get_pinned(path)) is not None:
             # A queue's pattern would omit the candidates that have another prefix.
             count = sum(get_sequence_number(name) is not None for name in self._tree.names(path))
             others = [

@@ -7,11 +7,13 @@ from itertools import islice
 from typing import NamedTuple, TypeVar, get_args
 
 from zkbridge.model.observations import format_hex
-from zkbridge.model.text import sanitize_name
+from zkbridge.model.text import sanitize_name, shorten_name
+from zkbridge.model.znode import name_of
 from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.groups import Group, GroupKind, Member
 from zkbridge.protocol.sessions import SessionEndCause
 from zkbridge.protocol.topics import MAX_PATH_BYTES
+from zkbridge.protocol.znodes import get_sequence_number
 from zkbridge.runtime.signals import Signal
 
 # The number of names to keep. The names of live sessions are never evicted, so the limit can be exceeded.
@@ -42,8 +44,8 @@ def put_bounded(
 
 
 class _Name(NamedTuple):
-    # If a session has several names, the one with the lowest rank is used.
-    rank: tuple[bool, int, Path]
+    # If a session has several names, the one with the lowest rank is used. The first item is True for a znode name.
+    rank: tuple[bool, bool, int, Path]
     text: str
     application: Path
     member_path: Path
@@ -68,13 +70,16 @@ class ClientNames:
 
     Args:
         get_ephemerals: Returns the ephemerals that a session owns now.
+        uses_znode_names: Whether a session that has no other name is named after its sequential znode. That suits the
+            lab, but a production client would get a new name with each lock that it takes.
 
     Attributes:
         managed_changed: Sent with a session when its `ManagedClient` has changed.
     """
 
-    def __init__(self, get_ephemerals: Callable[[Hex], Collection[Path]]) -> None:
+    def __init__(self, get_ephemerals: Callable[[Hex], Collection[Path]], *, uses_znode_names: bool = False) -> None:
         self._get_ephemerals = get_ephemerals
+        self._uses_znode_names = uses_znode_names
         self._names: dict[Hex, _Name] = {}
         # Incremented when a client is renamed, or loses its name.
         self.version = 0
@@ -92,18 +97,23 @@ class ClientNames:
 
     def update(self, group: Group, members: Iterable[Member]) -> None:
         """Update the names of these members."""
-        rank = (not group.stable_names, _KIND_PRECEDENCE.index(group.kind), group.path)
+        group_rank = (not group.stable_names, _KIND_PRECEDENCE.index(group.kind), group.path)
         for member in members:
+            rank = (not member.label, *group_rank)
             current = self._names.get(member.session)
-            if current is not None and current.rank < rank:
+            is_same_group = current is not None and current.rank[1:] == group_rank
+            if current is not None and current.rank < rank and not is_same_group:
                 continue
+            text = member.label
+            if not text and self._uses_znode_names and get_sequence_number(member.path) is not None:
+                text = shorten_name(name_of(member.path))
             # A name outlives its znode, so it must not hold on to a huge path.
-            if member.session and member.label and len(member.path) <= MAX_PATH_BYTES:
-                name = _Name(rank, sanitize_name(member.label), group.path, member.path)
+            if member.session and text and len(member.path) <= MAX_PATH_BYTES:
+                name = _Name(rank, sanitize_name(text), group.path, member.path)
                 if current is not None and current.text != name.text:
                     self.version += 1
                 put_bounded(self._names, member.session, name, MAX_NAMES, self._get_ephemerals)
-            elif current is not None and current.rank == rank:
+            elif is_same_group:
                 del self._names[member.session]
                 self.version += 1
 
@@ -113,9 +123,9 @@ class ClientNames:
         return self.get_managed(session).name or (name.text if name is not None else "")
 
     def get_last_label(self, member: Member) -> str:
-        """Return the session's name if it came from this member's znode, and otherwise ''."""
+        """Return the session's name if it was this member's label, and otherwise ''."""
         name = self._names.get(member.session)
-        return name.text if name is not None and name.member_path == member.path else ""
+        return name.text if name is not None and name.member_path == member.path and not name.rank[0] else ""
 
     def get_by_id(self, session: int) -> str:
         return self.get(format_hex(session))

@@ -77,7 +77,9 @@ def build_status(
             message = "The only server is not serving requests."
             hint = "Reads and writes fail until it recovers."
         elif quorum.membership_known and quorum.up >= quorum.required:
-            message = "Enough servers are up, but there is no quorum leader. Writes fail until one is elected."
+            message = (
+                "Enough servers are up, but there is no quorum leader. Reads and writes fail until one is elected."
+            )
         # Keep a more specific problem. For example, an expired certificate also makes the servers seem to be down.
         if error is None or error.code not in PRECISE_CODES:
             error = ErrorInfo("no-quorum", message, hint)

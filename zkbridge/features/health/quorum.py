@@ -28,7 +28,7 @@ ENSEMBLE_UNAVAILABLE = Check(
     "ensemble-unavailable",
     "Ensemble availability",
     "ensemble",
-    impact="Without a quorum, the ensemble accepts neither writes nor new sessions.",
+    impact="Without a quorum, the ensemble serves no reads, writes or new sessions, except in read-only mode.",
     remedy="Check the servers that are unreachable or not serving, and the network between them and to Zooscope. If a "
     "server does not start, read its log before you change its data directory.",
     # An election takes a second or two. A leader that hangs is replaced after syncLimit, which is usually 10 s.

@@ -64,12 +64,12 @@ class Slot(msgspec.Struct):
 
 
 class GroupSlots:
-    """The slots of one group, by member ID."""
+    """The slots of one group, by member ID. Without ``max_tombstones``, the limit depends on the kind of group."""
 
-    def __init__(self, path: Path, *, is_lab: bool) -> None:
+    def __init__(self, path: Path, max_tombstones: int | None = None) -> None:
         self.path = path
-        self._is_lab = is_lab
-        self._max_tombstones = MAX_TOMBSTONES
+        self._fixed_max_tombstones = max_tombstones
+        self._max_tombstones = max_tombstones or MAX_TOMBSTONES
         self.slots: dict[str, Slot] = {}
 
     def list_in_order(self) -> list[tuple[str, Slot]]:
@@ -111,7 +111,8 @@ class GroupSlots:
             elif slot.is_present and member_id not in present:
                 slot.departed_at = now
         if group is not None:
-            self._max_tombstones = MAX_TOMBSTONES if self._is_lab or group.stable_names else MAX_TRANSIENT_TOMBSTONES
+            usual_limit = MAX_TOMBSTONES if group.stable_names else MAX_TRANSIENT_TOMBSTONES
+            self._max_tombstones = self._fixed_max_tombstones or usual_limit
             self._merge_rejoined(group)
         self.remove_tombstones(now)
 
@@ -173,7 +174,13 @@ class SlotTracker:
 
     @property
     def main(self) -> GroupSlots:
-        return self._groups.setdefault(self._main_path, GroupSlots(self._main_path, is_lab=self._is_main_fixed))
+        return self._groups.setdefault(self._main_path, self._create_slots(self._main_path))
+
+    def _create_slots(self, group: Path) -> GroupSlots:
+        if not self._is_main_fixed:
+            return GroupSlots(group)
+        # In the lab, users restart their own programs all the time.
+        return GroupSlots(group, MAX_TOMBSTONES if group == self._main_path else MAX_TRANSIENT_TOMBSTONES)
 
     def get_member_id(self, session: Hex) -> str:
         return self._names.get_managed(session).name or session
@@ -181,7 +188,7 @@ class SlotTracker:
     def get(self, group: Path, now: Ms) -> GroupSlots:
         group_slots = self._groups.pop(group, None)
         if group_slots is None:
-            group_slots = GroupSlots(group, is_lab=self._is_main_fixed)
+            group_slots = self._create_slots(group)
             group_slots.update(self._detector.get(group), self.get_member_id, now)
         self._groups[group] = group_slots
         if len(self._groups) > _MAX_GROUPS:

@@ -856,6 +856,8 @@ class EventCorrelator:
 
 def session_end_cause(session_end: Event) -> SessionEndCause:
     """Return why a session ended, or '' if that is unknown."""
+    if isinstance(session_end, ev.SessionEnded) and session_end.traced_cause:
+        return session_end.traced_cause
     cause = session_end.cause
     if cause is None:
         return ""

@@ -19,7 +19,8 @@ from zkbridge.lab.partitions import ENSEMBLE
 from zkbridge.lab.records import format_slowdown
 from zkbridge.model.dynamic_config import format_quorum_change
 from zkbridge.model.members import MembershipChange
-from zkbridge.model.text import format_count, format_duration, format_list, sanitize_name
+from zkbridge.model.text import format_count, format_duration, format_list, sanitize_name, shorten_name
+from zkbridge.model.znode import name_of
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.narrative import SentencePart, TimelineEventKind
 
@@ -55,6 +56,7 @@ TEMPLATES: dict[type[Event], EventTemplate] = {
     ev.LinkHealed: EventTemplate("healed", "{whose} link was healed{by}{later}"),
     ev.SessionOpened: EventTemplate("session", "{who} opened a session", is_implied=True),
     ev.ClientSuspended: EventTemplate("suspended", "{who} lost its connection", "{who} lost their connections"),
+    ev.ConnectionLost: EventTemplate("suspended", "{who} lost its connection"),
     ev.ClientReconnected: EventTemplate(
         "reconnected", "{who} reconnected with the same session", "{who} reconnected with the same sessions"
     ),
@@ -68,7 +70,7 @@ TEMPLATES: dict[type[Event], EventTemplate] = {
     ev.TasksInherited: EventTemplate("other", "{who} took over {tasks}"),
     ev.TasksReassigned: EventTemplate("other", "{who} reassigned {tasks}"),
     ev.MemberJoined: EventTemplate("created", "{who} joined {memberships}", "{n} members joined {group}"),
-    ev.MemberUnregistered: EventTemplate("other", "{who} left {group}", is_implied=True),
+    ev.MemberUnregistered: EventTemplate("other", "{who} left {group} because it leads now", is_implied=True),
     ev.JoinReported: EventTemplate("other", "{who} joined as {znode}"),
     ev.EphemeralDeleted: EventTemplate("deleted", "{znode} of {who} was deleted", "{n} members left {group}"),
     ev.LeaderElected: EventTemplate("elected", "{who} leads {group}", "{group} changed leaders {n} times"),
@@ -106,6 +108,7 @@ TEMPLATES: dict[type[Event], EventTemplate] = {
 
 _DELETION_DISCOVERED = EventTemplate("deleted", "Zooscope found {znode} of {who} deleted")
 _DELETED_WITH_SESSION = EventTemplate("deleted", "ZooKeeper deleted {znode}", "{n} members left {group}")
+_DELETED_BY_LEADER = EventTemplate("deleted", "{who} deleted its entry {znode} because it leads now")
 _LOCK_ACQUIRED = EventTemplate("elected", "{who} holds {group}", "{group} changed holders {n} times")
 _INITIAL_LEADER = EventTemplate("leading", "{who} is the quorum leader{detail}")
 _LEADER_RESPONDING = EventTemplate("following", "{who} responded again{later}", "the leader responded again {n} times")
@@ -169,10 +172,18 @@ def get_template(event: Event, correlator: EventCorrelator) -> EventTemplate:
             return _SIGNALED
         case ev.ProcessExited():
             return _EXIT_TEMPLATES[event.reason]
+        case ev.EphemeralDeleted(cause=ev.MemberUnregistered()):
+            return _DELETED_BY_LEADER
         case ev.EphemeralDeleted(cause=Event()):
             return _DELETED_WITH_SESSION
-        case ev.EphemeralDeleted(is_inferred=True):
-            return _DELETION_DISCOVERED
+        case ev.EphemeralDeleted():
+            template = _DELETION_DISCOVERED if event.is_inferred else TEMPLATES[ev.EphemeralDeleted]
+            if correlator.display_name(event.subject) == shorten_name(name_of(event.path)):
+                # The client is named after this znode, so one name is enough.
+                return template._replace(singular=template.singular.replace(" of {who}", ""))
+            return template
+        case ev.MemberJoined() if correlator.display_name(event.subject) == shorten_name(name_of(event.path)):
+            return TEMPLATES[ev.MemberJoined]._replace(singular="{who} joined {group}")
         case ev.LeaderElected() if group is not None and group.kind == "lock":
             return _LOCK_ACQUIRED
         case ev.LinkPartitioned():
@@ -207,10 +218,10 @@ def is_implied(event: Event) -> bool:
 def format_label(event: Event, correlator: EventCorrelator) -> str:
     """Return an event's label for the timeline.
 
-    If the event is about a lab node, the label omits the node's name, because each node has its own timeline lane.
+    If the event is about a client, the label omits the client's name, because each one has its own timeline lane.
     """
     template = get_template(event, correlator).singular.replace("{later}", "")
-    if is_node(event.subject):
+    if is_node(event.subject) or event.subject.startswith("0x"):
         template = re.sub(r"^\{(who|whose)\} (was )?", "", template)
     return sanitize_name(format_plain(_render(template, event, correlator)), _MAX_LABEL_LENGTH)
 

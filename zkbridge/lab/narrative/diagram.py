@@ -111,7 +111,11 @@ class LabDiagram(DiagramRenderer):
     def dismiss(self, member_id: str) -> bool:
         """Remove a dead member from all diagrams, and return whether it was being shown."""
         self._correlator.get_process(member_id).is_dismissed = True
-        return sum(group_slots.dismiss(member_id) for group_slots in self._slots) > 0
+        # A session that has left one group can still be a member of another.
+        left = [slots for slots in self._slots if member_id in slots.slots and not slots.slots[member_id].is_present]
+        for group_slots in left:
+            group_slots.dismiss(member_id)
+        return bool(left)
 
     # Queries
 
@@ -145,7 +149,12 @@ class LabDiagram(DiagramRenderer):
         return self._correlator.get_process(node_id).election or self._slots.main.path
 
     def find_node(self, node_id: str, now: Ms) -> Node | None:
-        return self.value(self.get_group_of(node_id), now).nodes.get(node_id)
+        """Find a member in any diagram. If a session is in several, prefer one in which it can be dismissed."""
+        if is_node(node_id):
+            return self.value(self.get_group_of(node_id), now).nodes.get(node_id)
+        paths = [group_slots.path for group_slots in self._slots if node_id in group_slots.slots]
+        nodes = (node for path in paths if (node := self.value(path, now).nodes.get(node_id)))
+        return min(nodes, key=lambda node: node.state != "dead", default=None)
 
     def list_main_members(self) -> set[str]:
         """Return the IDs of the main group's current members."""

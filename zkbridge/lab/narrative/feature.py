@@ -14,6 +14,7 @@ from zkbridge.lab.narrative.descriptions import format_sentence, is_implied
 from zkbridge.lab.narrative.diagram import LabDiagram
 from zkbridge.lab.narrative.summary import InitialState, SummaryBuilder
 from zkbridge.lab.narrative.timeline import TimelineBuilder
+from zkbridge.lab.narrative.traced_clients import TracedClientNarrator
 from zkbridge.lab.narrative.types import Event
 from zkbridge.lab.node_names import is_node
 from zkbridge.lab.records import ProcessRecord
@@ -57,6 +58,7 @@ class NarrativeFeature:
         self._initial_state = InitialState(context.name, znode_count=len(context.tree))
         self.summary = SummaryBuilder(correlator, self._initial_state)
         self._timeline = TimelineBuilder(correlator)
+        self._traced_clients = TracedClientNarrator(correlator, features.tracing.topic)
         self.diagram = LabDiagram(features, correlator, faults)
         self.changed: Signal[[]] = Signal()
         self.diagram_changed: Signal[[]] = Signal()
@@ -209,6 +211,7 @@ class NarrativeFeature:
 
     def _on_tick(self, now_ms: Ms) -> None:
         self._report_tree((), now_ms)
+        self._traced_clients.refresh(now_ms)
         if self.diagram.shows_fired_watch(now_ms):
             self.diagram_changed.send()
         self.summary.refresh(now_ms)

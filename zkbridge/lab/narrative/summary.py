@@ -16,7 +16,7 @@ from collections import Counter
 import msgspec
 
 from zkbridge.lab.narrative import types as ev
-from zkbridge.lab.narrative.correlator import CLEAN_CLOSE_WINDOW_MS, EventCorrelator
+from zkbridge.lab.narrative.correlator import CLEAN_CLOSE_WINDOW_MS, EventCorrelator, session_end_cause
 from zkbridge.lab.narrative.descriptions import (
     ClauseWriter,
     format_detail,
@@ -335,8 +335,9 @@ class SummaryBuilder:
             if self._belongs_to(chain, event, category):
                 return chain
         # Insert the new chain in chronological order, except that the first chain always stays first.
+        # A lost connection is logged when its session expires, so its chain is the latest news.
         index = len(self._chains)
-        while index > 1 and self._chains[index - 1].at > event.at:
+        while index > 1 and self._chains[index - 1].at > event.at and not isinstance(event, ev.ConnectionLost):
             index -= 1
         self._chains.insert(index, EventChain(f"c{event.id}", category, event.at, event.at))
         return self._chains[index]
@@ -369,6 +370,8 @@ class SummaryBuilder:
         if isinstance(event, ev.BULK_EVENTS):
             return "znodes"
         if is_node(event.subject) and not isinstance(event, (ev.ClientSuspended, ev.ClientReconnected)):
+            return event.subject
+        if isinstance(event, ev.ConnectionLost) or (isinstance(event, ev.SessionEnded) and event.traced_cause):
             return event.subject
         if isinstance(event, ev.FAULT_EVENTS):
             is_recovery = isinstance(event, (ev.ProcessStarted, ev.ProcessResumed, ev.LinkHealed))
@@ -603,11 +606,22 @@ class SummaryBuilder:
             if woken_count > 1:
                 sentence.text(f" {woken_count} nodes woke up where one was enough (herd effect).")
             is_pending |= self._write_group_leader(sentence, chain, group)
-        if any(event.group == OPEN_ELECTION for event in events):
-            self._write_unclear_leader(sentence, self._correlator.groups.get(OPEN_ELECTION))
+        if any(map(self._has_expired_early, events)):
+            sentence.text(" A session's timeout counts from its last heartbeat.")
+        for group in dict.fromkeys(event.group for event in events):
+            self._write_unclear_leader(sentence, self._correlator.groups.get(group))
         if involves_ensemble:
             is_pending |= self._write_ensemble_state(sentence, chain)
         return is_pending
+
+    def _has_expired_early(self, event: Event) -> bool:
+        """Return whether a session expired less than its timeout after the fault, which needs an explanation."""
+        if not isinstance(event, ev.SessionEnded) or event.is_inferred or session_end_cause(event) != "expired":
+            return False
+        client = (
+            event.cause if isinstance(event.cause, ev.ConnectionLost) else self._correlator.get_process(event.subject)
+        )
+        return event.ms_since_cause < client.timeout_ms
 
     def _write_unclear_leader(self, sentence: Sentence, group: Group | None) -> None:
         if group is not None and group.first_by_name:
@@ -647,7 +661,7 @@ class SummaryBuilder:
             sentence.text(" Zooscope is disconnected, so the state of its session is unknown.")
         else:
             after = (
-                f"after {format_timeout(process.timeout_ms)} without a heartbeat"
+                f"{format_timeout(process.timeout_ms)} after its last heartbeat"
                 if process.timeout_ms
                 else "when it expires"
             )
@@ -758,7 +772,7 @@ class SummaryBuilder:
             not correlator.leader_id or f"server-{correlator.leader_id}" in undetected
         )
         if has_leader_failed or not (correlator.leader_id or quorum.has_quorum or quorum.uncertain):
-            sentence.text(" Writes are blocked until the ensemble elects a new quorum leader.")
+            sentence.text(" Reads and writes are blocked until the ensemble elects a new quorum leader.")
             return True
         was_elected = any(
             isinstance(event, ev.ServerLeading) and event.subject == f"server-{correlator.leader_id}"

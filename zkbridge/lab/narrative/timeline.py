@@ -109,7 +109,7 @@ class SpanTracker:
                 self._begin(event, ENSEMBLE_LANE, "down", subject)
             elif isinstance(event, (ev.ServerLeading, ev.ServerFollowing, ev.ServerServing, ev.ServerLooking)):
                 self._end(event, ENSEMBLE_LANE, "down", scope=subject)
-        elif isinstance(event, (ev.ProcessKilled, ev.ProcessExited)):
+        elif isinstance(event, (ev.ProcessKilled, ev.ProcessExited, ev.ConnectionLost)):
             was_alive = (subject, "alive") in self._open
             self._end(event, subject, "alive", "paused", "leading")
             if was_alive and not isinstance(event.cause, ev.ProcessStopping):
@@ -249,7 +249,8 @@ class TimelineBuilder:
             return ZNODES_LANE
         if isinstance(event, ev.EphemeralDeleted):
             if event.group == group:
-                return ENSEMBLE_LANE
+                # A lab node's lane has its own reports. Another program's lane may have nothing but the deletion.
+                return event.subject if event.subject in lane_ids and not is_node(event.subject) else ENSEMBLE_LANE
             return "" if is_node(event.subject) else ZNODES_LANE
         if isinstance(event, _GROUP_EVENTS) and event.group != group:
             return ""

@@ -134,6 +134,12 @@ class ClientSuspended(Event):
     """A client lost its connection. Its session may still be valid."""
 
 
+class ConnectionLost(Event, kw_only=True):
+    """A traced program's last connection closed. This is logged only once its session has expired."""
+
+    timeout_ms: int
+
+
 class ClientReconnected(Event):
     pass
 
@@ -142,8 +148,9 @@ class ExpiryRequested(Action):
     pass
 
 
-class SessionEnded(Event):
-    pass
+class SessionEnded(Event, kw_only=True):
+    # Why the session ended, if the tracing proxy saw that.
+    traced_cause: Literal["", "closed", "expired"] = ""
 
 
 class SessionLossNoticed(Event):
@@ -187,7 +194,7 @@ class EphemeralDeleted(Event):
 
 
 class MemberUnregistered(Event):
-    """A lab node reported that it is deleting its own registry entry."""
+    """A new leader is deleting its own registry entry, because it is no longer a worker."""
 
 
 class JoinReported(Event):

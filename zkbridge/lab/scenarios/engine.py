@@ -332,6 +332,8 @@ class ScenarioEngine:
         if errors:
             state = "failed"
             message = " ".join([message, "The reset was incomplete:", *errors])
+        # A run that fails without a failed check says nothing about the client that it tested.
+        has_verdict = state != "failed" or bool(script.describe_failed_checks())
         script.update(state=state, message=message, ended_at=script.driver.now)
         finished = script.run
         assert finished.ended_at is not None
@@ -346,7 +348,7 @@ class ScenarioEngine:
                 started_at=finished.started_at,
                 ended_at=finished.ended_at,
                 message=finished.message,
-                session=script.session,
+                session=script.session if has_verdict else "",
             )
         )
         self._script = None

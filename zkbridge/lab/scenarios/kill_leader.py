@@ -112,8 +112,8 @@ SCENARIO = Scenario(
         Question(
             "When does another node take over from {leader}?",
             ("immediately", ON_EXPIRY_OPTION, "when {leader} restarts"),
-            "ZooKeeper cannot distinguish a crashed client from a slow one. It waits for the session timeout before "
-            "it deletes the client's ephemeral znodes.",
+            "ZooKeeper cannot distinguish a crashed client from a slow one. It waits for the session timeout, "
+            "counted from the last heartbeat, before it deletes the client's ephemeral znodes.",
             introduction="Now {leader} is the leader. It will be killed with kill -9.",
         ),
     ),

@@ -13,7 +13,8 @@ import asyncio
 import random
 import re
 import string
-from contextlib import AsyncExitStack, suppress
+from collections.abc import Callable, Iterator
+from contextlib import AsyncExitStack, contextmanager, suppress
 
 from zkbridge.features.applications.declarations import UUID
 from zkbridge.features.tracing.verdict import name_prefix
@@ -26,6 +27,7 @@ from zkbridge.protocol.editing import OPEN_ACL
 from zkbridge.protocol.tracing import TracedClient, Tracing
 from zkbridge.protocol.znodes import Children, get_sequence_number
 from zkbridge.zookeeper.requests import CreateRequest
+from zkbridge.zookeeper.session import ZooKeeperError
 
 OTHER_CANDIDATES = 4
 
@@ -41,9 +43,37 @@ NOTIFICATION_WAIT_SECONDS = 1.0
 # A UUID or a part of one, a session ID, a process ID or a port.
 _UNIQUE_ID = re.compile(rf"{UUID}|[0-9a-fA-F]{{8,}}|\d{{4,}}")
 
+_AFTER_EXPIRY = "Do not exit on Disconnected. On Expired, open a new session and create a new znode."
+_AFTER_DISCONNECTION = "Do not exit on Disconnected: the session is still alive, and the library reconnects by itself."
+_AFTER_NOTIFICATION = "Whenever a watch fires, list the children again, and lead or watch the new predecessor."
+
+
+class _ClientGoneError(Exception):
+    """The client has failed a check by leaving, so the remaining steps cannot be tested."""
+
 
 async def play(script: Script) -> None:
     script.stops_at_failed_check = False
+    try:
+        await _test_client(script)
+    except _ClientGoneError:
+        return
+    except ScenarioError as error:
+        raise ScenarioError(f"{script.describe_failed_checks()} {error}".strip()) from error
+
+
+@contextmanager
+def _injecting(fault: str) -> Iterator[None]:
+    """Report an error in the block as Zooscope's own. ``fault`` completes the sentence "Zooscope could not"."""
+    try:
+        yield
+    except (ScenarioError, ZooKeeperError, OSError) as error:
+        raise ScenarioError(
+            f"Zooscope could not {fault}, so the test has ended. That is no mistake of your program. {error}"
+        ) from error
+
+
+async def _test_client(script: Script) -> None:
     driver = script.driver
     client = _read_client(driver, script.session)
     group = client.group
@@ -54,20 +84,31 @@ async def play(script: Script) -> None:
     async with AsyncExitStack() as cleanup:
         others: list[tuple[Path, AsyncExitStack]] = []
         await script.proceed(f"Adding {OTHER_CANDIDATES} candidates, and expiring the client's session")
-        for number in range(1, OTHER_CANDIDATES + 1):
-            others.append(await _join(driver, join(group, replace_unique_ids(prefix)), f"other-{number}", cleanup))
+        with _injecting(f"add candidates to {group}"):
+            for number in range(1, OTHER_CANDIDATES + 1):
+                others.append(await _join(driver, join(group, replace_unique_ids(prefix)), f"other-{number}", cleanup))
         expired_at = driver.now
-        await driver.call("session.expire", id=client.session)
+        with _injecting("expire the client's session"):
+            await driver.call("session.expire", id=client.session)
+            await _wait_for_disconnection(driver, client.session, expired_at)
         client = await _wait_for_rejoin(script, client, expired_at)
 
         script.report("Removing its predecessor")
         removed_path, _ = others[-1]
-        _require_predecessor(driver, client, removed_path)
+        with _injecting("remove the client's predecessor"):
+            _require_predecessor(driver, client, removed_path)
         changed_at = await _leave(driver, others, index=-1)
-        client = await _observe(script, "After its predecessor left", client, changed_at)
+        client = await _observe(script, "After its predecessor left", client, changed_at, _AFTER_NOTIFICATION)
         predecessor_path, _ = others[-1]
         predecessor = name_of(predecessor_path)
-        script.check("Watch after its predecessor left", predecessor, _format_watches(client, removed_path))
+        watches = _format_watches(client, removed_path)
+        script.check(
+            "Watch after its predecessor left",
+            predecessor,
+            watches,
+            if_failed=f"After its predecessor left, the program watched {watches}. "
+            f"List the children again, and watch only the new predecessor, here {predecessor}.",
+        )
 
         script.report("Removing a candidate in the middle")
         changed_at = await _leave(driver, others, index=1)
@@ -79,24 +120,49 @@ async def play(script: Script) -> None:
         ]
         outcome = "was notified" if notifications else "was not notified"
         script.show(f"A candidate in the middle left, and {_format_name(client)} {outcome}.", driver.draw_nodes(group))
-        script.check("When an unrelated candidate left", "was not notified", outcome)
+        script.check(
+            "When an unrelated candidate left",
+            "was not notified",
+            outcome,
+            if_failed="The program was notified when an unrelated candidate left. "
+            "Watch only the predecessor, and list the children without a watch.",
+        )
 
         script.report("Dropping its connection")
         changed_at = driver.now
-        await driver.context.drop_connection(client.session)
-        client = await _observe(script, "After its connection dropped", client, changed_at)
-        script.check("Watch after reconnecting", predecessor, _format_watches(client, removed_path))
+        with _injecting("drop the client's connection"):
+            await driver.context.drop_connection(client.session)
+            await _wait_for_disconnection(driver, client.session, changed_at)
+        client = await _observe(script, "After its connection dropped", client, changed_at, _AFTER_DISCONNECTION)
+        watches = _format_watches(client, removed_path)
+        script.check(
+            "Watch after reconnecting",
+            predecessor,
+            watches,
+            if_failed=f"After reconnecting, the program watched {watches}. "
+            f"Keep the same znode, and watch only its predecessor again, here {predecessor}.",
+        )
 
         script.report("Removing the remaining added candidates")
         # Its predecessor leaves last, so that the client has to react only once.
         while others:
             changed_at = await _leave(driver, others, index=0)
-        client = await _observe(script, "After the added candidates left", client, changed_at, is_last_step=True)
+        client = await _observe(
+            script, "After the added candidates left", client, changed_at, _AFTER_NOTIFICATION, is_last_step=True
+        )
         if _has_left(client, group):
             return
-        script.check("Final verdict", "right", client.verdict if client.verdict_at >= changed_at else "no reaction")
+        verdict = client.verdict if client.verdict_at >= changed_at else "no reaction"
+        script.check("Final verdict", "right", verdict, if_failed=_describe_final_mistake(client, verdict))
         if client.position is not None and client.position > 1:
             script.show("Taking over was not tested, because other candidates were ahead.", driver.draw_nodes(group))
+
+
+def _describe_final_mistake(client: TracedClient, verdict: str) -> str:
+    if verdict == "no reaction":
+        return f"The program did not react when the candidates ahead of it left. {_AFTER_NOTIFICATION}"
+    advice = "" if verdict == "wrong" else f" {_AFTER_NOTIFICATION}"  # The message about a mistake has its own advice.
+    return f"After the candidates ahead of it left, the verdict on the program was: “{client.message}”{advice}"
 
 
 def replace_unique_ids(prefix: str) -> str:
@@ -155,6 +221,18 @@ async def _leave(driver: LabDriver, others: list[tuple[Path, AsyncExitStack]], i
     return changed_at
 
 
+async def _wait_for_disconnection(driver: LabDriver, session: Hex, since: Ms) -> None:
+    """Raise `ScenarioError` unless the fault reaches the client, which then loses its connection."""
+
+    def has_lost_connection() -> bool:
+        client = _read_client(driver, session)
+        # The client may have reconnected already.
+        has_reconnected = any(step.operation == "connected" and step.at >= since for step in client.steps)
+        return client.disconnected_at is not None or has_reconnected
+
+    await driver.wait_until("its connection closes", has_lost_connection, REACTION_TIMEOUT_SECONDS)
+
+
 async def _wait_for_rejoin(script: Script, expired: TracedClient, expired_at: Ms) -> TracedClient:
     """Wait until the client has rejoined the election with a new session, and return the client's new state."""
     driver = script.driver
@@ -170,15 +248,29 @@ async def _wait_for_rejoin(script: Script, expired: TracedClient, expired_at: Ms
     script.report("Waiting for the client to rejoin")
     try:
         client = await driver.wait_until("the client rejoins", find_rejoined, REACTION_TIMEOUT_SECONDS)
-        outcome = "rejoined"
     except ScenarioError:
-        script.report("The client did not rejoin after its session expired. Restart it now")
-        client = await driver.wait_until("the client is restarted", find_rejoined, RESTART_TIMEOUT_SECONDS)
-        outcome = "needed a restart"
+        return await _wait_for_restart(script, expired, find_rejoined)
     script.session = client.session
-    client = await _observe(script, "After its session expired", client, expired_at)
-    script.check("After its session expired", "rejoined", outcome)
+    client = await _observe(script, "After its session expired", client, expired_at, _AFTER_EXPIRY)
+    script.check("After its session expired", "rejoined", "rejoined")
     return client
+
+
+async def _wait_for_restart(
+    script: Script, expired: TracedClient, find_rejoined: Callable[[], TracedClient | None]
+) -> TracedClient:
+    """Report that the client has not rejoined, and give the user time to restart it."""
+    driver = script.driver
+    mistake = f"The program did not rejoin the election after its session expired. {_AFTER_EXPIRY}"
+    script.show(f"{mistake} Restart it now to go on with the test.", driver.draw_nodes(expired.group))
+    script.check("After its session expired", "rejoined", "did not rejoin", if_failed=mistake)
+    script.report("The program has not rejoined. Restart it now")
+    try:
+        client = await driver.wait_until("the client is restarted", find_rejoined, RESTART_TIMEOUT_SECONDS)
+    except ScenarioError:
+        raise ScenarioError("It was not restarted, so the remaining steps were not tested.") from None
+    script.session = client.session
+    return await _observe(script, "After its restart", client, client.since, "Keep it running after it has joined.")
 
 
 def _has_left(client: TracedClient, group: Path) -> bool:
@@ -186,12 +278,12 @@ def _has_left(client: TracedClient, group: Path) -> bool:
 
 
 async def _observe(
-    script: Script, situation: str, client: TracedClient, since: Ms, *, is_last_step: bool = False
+    script: Script, situation: str, client: TracedClient, since: Ms, advice: str, *, is_last_step: bool = False
 ) -> TracedClient:
     """Wait for a verdict on what the client did after ``since``, show it, and return the client's new state.
 
     Raises:
-        ScenarioError: The client is gone, so that the remaining steps cannot be tested.
+        _ClientGoneError: The client has left. ``advice`` then tells the user what to change.
     """
     driver = script.driver
 
@@ -214,8 +306,10 @@ async def _observe(
             return current
         outcome = "did not reconnect" if current.disconnected_at and not current.ended else "left the election"
         script.show(f"{situation}, {name} {outcome}. The remaining steps were not tested.", picture)
-        script.check(situation, "stayed in the election", outcome)
-        raise ScenarioError(script.describe_failed_checks())
+        script.check(
+            situation, "stayed in the election", outcome, if_failed=f"{situation}, the program {outcome}. {advice}"
+        )
+        raise _ClientGoneError
     if current.verdict_at >= since and not current.is_outdated:
         script.show(_describe(situation, current), picture)
     else:

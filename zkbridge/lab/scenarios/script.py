@@ -67,6 +67,7 @@ class Script:
         self.audience = Audience(driver)
         self.steps: list[Step] = []
         self.checks: list[ScenarioCheck] = []
+        self._failures: list[str] = []
         self._on_change = on_change
         self._questions = questions
         self._recorded_questions: list[ScenarioQuestion] = []
@@ -117,7 +118,13 @@ class Script:
         self.steps.append(Step(len(self.steps) + 1, "question", introduction, self._last_picture, question))
 
     def check(
-        self, description: str, expected: object, actual: object, passed: bool | None = None, answer: object = None
+        self,
+        description: str,
+        expected: object,
+        actual: object,
+        passed: bool | None = None,
+        answer: object = None,
+        if_failed: str = "",
     ) -> None:
         """Add a check to the step that was just recorded. Do not await anything in between.
 
@@ -127,12 +134,16 @@ class Script:
             actual: The observed value.
             passed: Whether the check passed. By default, it passes if ``expected`` equals ``actual``.
             answer: The correct option for the most recent question, which the step then reveals.
+            if_failed: The sentences that report a failure, instead of the two values.
 
         Raises:
             ScenarioError: The check failed. The step is discarded, because its sentence may be untrue.
         """
         check = ScenarioCheck(description, str(expected), str(actual), expected == actual if passed is None else passed)
         self.checks.append(check)
+        if not check.passed:
+            values = f"expected {check.expected}, got {check.actual or 'none'}"
+            self._failures.append(if_failed or f"Check failed: {description}: {values}.")
         if not check.passed and self.stops_at_failed_check:
             del self.steps[max(self._shown_count, len(self.steps) - 1) :]
             raise ScenarioError(self.describe_failed_checks())
@@ -146,11 +157,7 @@ class Script:
 
     def describe_failed_checks(self) -> str:
         """Name the checks that failed, or return ''."""
-        return " ".join(
-            f"Check failed: {check.description}: expected {check.expected}, got {check.actual or 'none'}."
-            for check in self.checks
-            if not check.passed
-        )
+        return " ".join(self._failures)
 
     def conclude(self, text: str, *, has_passed: bool) -> None:
         """Record the last step."""

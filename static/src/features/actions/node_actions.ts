@@ -105,7 +105,7 @@ export async function dismissNodes(api: ApiClient, toasts: ToastQueue, ids: read
   for (const id of ids) {
     const outcome = await api.run("node.dismiss", id);
     if (!outcome) continue; // This node is already being dismissed.
-    reportOutcome(toasts, `Dismiss ${id}`, outcome);
+    reportOutcome(toasts, "Dismiss", outcome);
     if (!outcome.ok) break;
     dismissedIds.push(id);
   }

@@ -67,7 +67,7 @@ function forecastMajorityQuorum(
     const votersLeft = `${remainingVoters || "none"} of ${size} ${isOrAre(remainingVoters)} left`;
     const message =
       `${action} would lose the quorum: ${votersLeft}, and ${required} ${isOrAre(required)} needed. ` +
-      `Until a server is ${recovery} nothing can be written and no session can expire.`;
+      `Until a server is ${recovery} nothing can be read or written, and no session can expire.`;
     return { remainingVoters, lost: true, message };
   }
   const margin = describeSpareVoters(remainingVoters - required);
@@ -97,7 +97,7 @@ function forecastHierarchicalQuorum(
   if (server.quorum_critical) {
     const message =
       `${action} would lose the quorum: the other servers do not have enough votes. ` +
-      `Until it is ${recovery} nothing can be written and no session can expire.`;
+      `Until it is ${recovery} nothing can be read or written, and no session can expire.`;
     return { remainingVoters: null, lost: true, message };
   }
   const message = `${action} keeps the quorum: the other servers have enough votes.`;

@@ -74,8 +74,7 @@ function getCaptionText(view: ViewState, earlierEntry: SummaryEntry | null, opti
   return view.diagram ? describeGroup(view.diagram, getDisplayedGroup(view), options) : "";
 }
 
-const MAX_OPTION_PATH_LENGTH = 21;
-const MAX_REMOVED_PATH_LENGTH = 60;
+const MAX_OPTION_PATH_LENGTH = 60;
 
 /**
  * Renders the menu that chooses which group, such as an election or a lock, the diagram shows. A group is identified by
@@ -85,22 +84,23 @@ function renderGroupSelector(view: ViewState, selectedPath: string, groups: read
   const paths = groups.map(({ path }) => path);
   const handleChange = (event: Event): void =>
     view.dispatch({ type: "open-group", path: (event.target as HTMLSelectElement).value });
-  const removedLabel = `${escapeInvisible(selectedPath).slice(0, MAX_REMOVED_PATH_LENGTH)} (removed)`;
+  const removedLabel = `${escapeInvisible(selectedPath).slice(0, MAX_OPTION_PATH_LENGTH)} (removed)`;
   const renderOption = (group: Group): TemplateResult => {
     const { path } = group;
     // The path comes first, because the closed menu may cut off the end.
     const name = truncateName(path, MAX_OPTION_PATH_LENGTH, paths);
-    const kind = formatGroupKind(group);
-    const label = name.endsWith(kind) ? name : `${name} (${kind})`;
+    const kind = group.members.length ? formatGroupKind(group) : "empty";
+    const label = name.includes(kind) ? name : `${name} (${kind})`;
     // The browser draws the open menu, so only a native tooltip works here.
     const title = escapeInvisible(path);
     return html`<option value=${path} title=${title} .selected=${path === selectedPath}>${label}</option>`;
   };
   const removedOption = html`<option value=${selectedPath} .selected=${true}>${removedLabel}</option>`;
+  const emptyLast = groups.toSorted((a, b) => Number(!a.members.length) - Number(!b.members.length));
   return html`<label class="diagram-group-select">
     <span class="visually-hidden">Group shown in the diagram</span>
     <select @change=${handleChange}>
-      ${paths.includes(selectedPath) ? nothing : removedOption} ${groups.map(renderOption)}
+      ${paths.includes(selectedPath) ? nothing : removedOption} ${emptyLast.map(renderOption)}
     </select>
   </label>`;
 }
@@ -134,7 +134,11 @@ export function describeGroup(
 
   if (group?.kind === "membership" || group?.kind === "registry") {
     const departure = describeDeparture(diagram, group, now);
-    return departure || `Members of ${escapeInvisible(groupPath)}. This group has no leader.`;
+    if (departure) return departure;
+    if (group.kind === "membership") return `Each member has a znode in ${escapeInvisible(groupPath)}.`;
+    // Only the course's registry is known to work this way.
+    const leaderNote = group.layout === "course" ? " A new leader deletes its entry." : "";
+    return `Each worker registers its address.${leaderNote}`;
   }
 
   return describeLockOrElection(diagram, group, { brief, now });

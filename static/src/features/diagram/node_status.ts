@@ -55,10 +55,12 @@ export function getNodeStatusLines(node: Node, diagram: Diagram, now: number, no
   return node.leader_since === undefined ? [role] : [role, line("plain", `for ${formatAge(now - node.leader_since)}`)];
 }
 
-function getRoleLine({ is_leader: isLeader, position, znode }: Node, diagram: Diagram, note: string): StatusLine {
+function getRoleLine({ is_leader: isLeader, position, znode, lab }: Node, diagram: Diagram, note: string): StatusLine {
   const title = escapeInvisible(diagram.leader_title || "leader");
   if (isLeader) return diagram.leaderless ? line("plain", `last known ${title}`) : line("lead", title.toUpperCase());
   if (position !== undefined) return line("plain", `${formatOrdinal(position)} in line`);
+  // In the lab, the note is a worker's address. A small cell would hide a plain line.
+  if (lab && note) return line("strong", truncateName(note));
   return line("plain", znode ? truncateName(note) || "member" : "not a candidate");
 }
 

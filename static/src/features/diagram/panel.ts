@@ -4,15 +4,18 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { repeat } from "lit/directives/repeat.js";
+import { clusterUrl } from "../../api/urls";
+import { escapeInvisible } from "../../format/names";
 import { sortServers } from "../../format/servers";
 import { getClockIntervalMs } from "../../live/nodes";
-import { hasApplicationList, OPEN_ELECTION, overviewHooks } from "../../live/overview";
+import { hasApplicationList, isUserPath, overviewHooks } from "../../live/overview";
 import type { Node, Picture } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
 import { sized } from "../../ui/sized";
 import { styles } from "../../ui/styles_directive";
+import { TopicController } from "../../ui/topic_controller";
 import { getSelectedEntry, locateSteps } from "../summary";
 import { renderEnsembleBand } from "./ensemble_band";
 import { renderDiagramHeading } from "./heading";
@@ -37,6 +40,11 @@ export class DiagramPanel extends AppComponent {
   /** The slot that each node's element had after the previous render. */
   private readonly previousSlots = new WeakMap<Element, number>();
 
+  /** Only an empty election shows the tracing proxy's address, and the topic changes with every traced request. */
+  private readonly tracing = new TopicController(this, () =>
+    !this.picture && awaitsUserPrograms(this.view) ? "tracing" : null,
+  );
+
   constructor() {
     super();
     new ClockController(this, () => (this.picture ? 0 : getClockIntervalMs(this.view)));
@@ -45,10 +53,11 @@ export class DiagramPanel extends AppComponent {
   protected override render(): TemplateResult {
     const { picture } = this;
     const view = picture ? getRecordedView(this.view, picture) : this.view;
+    const address = this.tracing.value?.address ?? "";
     const stage = sized(
       { width: view.width, height: 0 },
       () => ({}),
-      ({ width }) => renderStage(view, width, picture),
+      ({ width }) => renderStage(view, width, picture, address),
     );
     return html`<div class="diagram" ?data-recorded=${Boolean(picture)}>
       ${picture ? LEGEND : renderDiagramHeading(view)}
@@ -102,7 +111,12 @@ export function countColumns(nodeCount: number, widthPx: number, minColumnWidthP
   return Math.min(maxColumns, COLUMN_STEPS.find((step) => step * rows >= nodeCount) ?? maxColumns);
 }
 
-function renderStage(view: ViewState, widthPx: number, picture: Picture | undefined): TemplateResult {
+function renderStage(
+  view: ViewState,
+  widthPx: number,
+  picture: Picture | undefined,
+  clientAddress: string,
+): TemplateResult {
   const { diagram, ensemble } = view;
   if (!diagram && !ensemble) {
     const message = view.connection.state === "LIVE" ? "Loading the cluster." : "No data from the cluster yet.";
@@ -114,10 +128,11 @@ function renderStage(view: ViewState, widthPx: number, picture: Picture | undefi
   const steps = locateSteps(entry, diagram, view.timeline, serverIds);
 
   const nodes = Object.values(diagram?.nodes ?? {}).toSorted((a, b) => a.slot - b.slot);
+  const showsAddresses = hasApplicationList(view) || view.groups?.groups[diagram?.group ?? ""]?.kind === "registry";
   const columns = countColumns(
     nodes.length,
     widthPx,
-    hasApplicationList(view) ? MIN_ADDRESS_COLUMN_WIDTH_PX : MIN_COLUMN_WIDTH_PX,
+    showsAddresses ? MIN_ADDRESS_COLUMN_WIDTH_PX : MIN_COLUMN_WIDTH_PX,
   );
   const rows = Math.max(1, Math.ceil(nodes.length / columns));
 
@@ -146,15 +161,26 @@ function renderStage(view: ViewState, widthPx: number, picture: Picture | undefi
       data-columns=${columns}
       style=${styles({ "--columns": String(columns), "--rows": String(rows) })}
     >
-      ${nodes.length ? line : html`<p class="diagram-empty">${getEmptyMessage(view)}</p>`}
+      ${nodes.length ? line : html`<p class="diagram-empty">${getEmptyMessage(view, clientAddress)}</p>`}
     </div>
     ${renderLinks(links, { widthPx, columns, targetCount: targets.length }, view.selection, animatesHeartbeats)}
-    ${writes.length ? renderStorage(writes) : picture && !ensemble ? nothing : renderEnsembleBand(view, steps)}`;
+    ${writes.length ? renderStorage(writes) : picture && !ensemble ? nothing : renderEnsembleBand(view, steps, animatesHeartbeats && links.length > 0)}`;
 }
 
-function getEmptyMessage({ diagram, status }: ViewState): string {
+/** Returns whether the diagram shows a group for the users' own programs that has no nodes. */
+function awaitsUserPrograms({ diagram, status }: ViewState): boolean {
+  return Boolean(status?.lab && diagram?.group && isUserPath(diagram.group) && !Object.keys(diagram.nodes).length);
+}
+
+function getEmptyMessage(view: ViewState, clientAddress: string): TemplateResult | string {
+  const { diagram, status } = view;
   if (!diagram) return "The nodes have not been loaded yet.";
-  if (status?.lab && diagram.group === OPEN_ELECTION) return "Sequential znodes in /election appear here.";
-  if (status?.lab) return "No nodes. Add one.";
+  if (clientAddress)
+    return html`Connect your program to <code>${clientAddress}</code>, and let it join
+      ${escapeInvisible(diagram.group!)}.
+      <a class="text-link" href=${clusterUrl("/lab/self-study#run-an-existing-program")} target="_blank"
+        >Instructions</a
+      >`;
+  if (status?.lab && !awaitsUserPrograms(view)) return "No nodes. Add one.";
   return diagram.group ? "This group has no members now." : "No election or membership found yet.";
 }

@@ -5,6 +5,7 @@ import { escapeInvisible } from "../../format/names";
 import { formatCount, pluralize, formatTaskRate } from "../../format/numbers";
 import { formatAge } from "../../format/times";
 import type { Worker, Workload } from "../../live/protocol";
+import { getLeaderNames } from "../../live/overview";
 import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
@@ -168,7 +169,9 @@ function compareWorkers([znodeA, workerA]: [string, Worker], [znodeB, workerB]: 
 function renderWorkerName(view: ViewState, znode: string, { node: processId = "", gone }: Worker): TemplateResult {
   const name = view.diagram?.nodes[processId]?.name ?? processId;
   const nameLabel = name ? html`<span>${escapeInvisible(name)}</span> ` : nothing;
-  return html`${nameLabel}<code>${escapeInvisible(znode)}</code>${gone ? html`<em>gone</em>` : nothing}`;
+  // A new leader deletes its own entry, because it assigns tasks instead of running them.
+  const departure = getLeaderNames(view).includes(name) ? "now leads" : "gone";
+  return html`${nameLabel}<code>${escapeInvisible(znode)}</code>${gone ? html`<em>${departure}</em>` : nothing}`;
 }
 
 function renderQueue(length: number, scale: number): TemplateResult {

@@ -1,16 +1,17 @@
 // Shows one entry of the summary at a time, with buttons to step through the others.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
+import { clusterUrl } from "../../api/urls";
 import { escapeInvisible } from "../../format/names";
 import { formatDuration, formatTimeAgo } from "../../format/times";
-import { OPEN_ELECTION } from "../../live/overview";
+import { getUserElections, isUserPath } from "../../live/overview";
 import type { ViewState } from "../../live/view";
 import { timeTravelLink } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
 import { BREAKPOINTS } from "../../ui/breakpoints";
 import { ClockController } from "../../ui/clock";
 import { icon } from "../../ui/icons";
-import { renderLink } from "../../ui/links";
+import { onPlainClick, renderLink } from "../../ui/links";
 import { ADD_NODE, renderDismissButton, renderKillLeaderButton } from "../actions";
 import { getNextEntryId, getSummaryPosition, type SummaryPosition } from "./entries";
 import { getSentenceLength, renderSentence } from "./sentence";
@@ -48,18 +49,29 @@ export class SummaryPanel extends AppComponent {
 
   /** Links to the election of the users' own programs, and from there back to that of the lab's nodes. */
   private renderElectionLink(): unknown {
-    const { diagram, groups } = this.view;
+    const { group: shown = "", default_group: defaultGroup = "" } = this.view.diagram ?? {};
     const link = (group: string, label: string) => renderLink(this, { group }, label, "text-link summary-election");
-    if (diagram?.group === OPEN_ELECTION)
-      return diagram.default_group !== OPEN_ELECTION ? link("", "Lab nodes") : nothing;
-    const count = groups?.groups[OPEN_ELECTION]?.members.length;
-    return count === undefined ? nothing : link(OPEN_ELECTION, count ? `Your election (${count})` : "Your election");
+    if (isUserPath(shown) && !isUserPath(defaultGroup)) return link("", "Lab nodes");
+    const [election, ...others] = getUserElections(this.view);
+    if (others.length)
+      return html`<a class="text-link summary-election" href=${clusterUrl("/")} @click=${onPlainClick(openGroupMenu)}
+        >Your elections</a
+      >`;
+    if (!election || election.path === shown) return nothing;
+    return link(election.path, `Your election (${election.members.length})`);
   }
 
   protected override updated(): void {
     // On a phone, the headline has a fixed height, so its font shrinks until the sentence fits.
     if (matchMedia(BREAKPOINTS["up-to-phone"]).matches) fitHeadline(this.querySelector(".headline")!);
   }
+}
+
+/** Opens the menu above the diagram. A browser that cannot open it only focuses it. */
+function openGroupMenu(): void {
+  const menu = document.querySelector<HTMLSelectElement>(".diagram-group-select select");
+  menu?.focus();
+  menu?.showPicker?.();
 }
 
 export function renderSummary(view: ViewState, links: unknown = nothing): TemplateResult {

@@ -63,7 +63,9 @@ function locateNodeStep(step: SummaryMarker, eventKind: string, diagram: Diagram
   if (!node) return [];
   // A process can belong to several groups. Steps about the process itself are shown in all of them.
   const concernsProcess = step.target_kind === "session" || PROCESS_EVENT_KINDS.has(eventKind);
-  return concernsProcess || !isInOtherGroup(step, diagram) ? [{ step, place: "node", id: node.id }] : [];
+  // A user's program can be in any group, so its steps without a znode are not those of the default group.
+  const belongsHere = (!step.path && !node.lab?.is_managed) || !isInOtherGroup(step, diagram);
+  return concernsProcess || belongsHere ? [{ step, place: "node", id: node.id }] : [];
 }
 
 /** The diagram shows one group of nodes at a time. A group is identified by the parent path of its members' znodes. */

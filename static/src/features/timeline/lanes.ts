@@ -30,7 +30,9 @@ export function renderLanes(
   const spans = Object.values(timeline.spans).filter(
     ({ start, end = Infinity }) => start < range.end && end > range.start,
   );
-  const steps = events.filter(({ id }) => stepNumbers.has(id));
+  const steps = events
+    .filter(({ id }) => stepNumbers.has(id))
+    .toSorted((a, b) => a.at - b.at || stepNumbers.get(a.id)! - stepNumbers.get(b.id)!);
 
   const usedIds = new Set(["ensemble", ...[...events, ...spans].map(({ lane }) => lane)]);
   const lanes = timeline.lanes.filter(({ id }) => usedIds.has(id));

@@ -1,6 +1,7 @@
 // Extracts what the rows of the tree need from the view state, such as the steps of the summary that they highlight.
 import { nameOf, parentOf, ROOT } from "../../format/paths";
 import { getLeaderQualifier } from "../../live/nodes";
+import { getLeaderNames } from "../../live/overview";
 import type { ViewState } from "../../live/view";
 import type { Services } from "../../ui/services";
 import type { PrefetchScheduler } from "./prefetch";
@@ -50,6 +51,7 @@ export class RowContextBuilder {
       this.highlights,
       playbackSecond,
       getLeaderQualifier(view),
+      getLabFacts(view),
       this.services.store.frozen,
     ]);
     return this.viewFingerprint !== previousFingerprint;
@@ -67,6 +69,7 @@ export class RowContextBuilder {
       // The event summary numbers its steps, and a row shows the numbers of those that mention its znode.
       stepsByPath: getStepsByPath(highlights),
       leaderQualifier: this.view ? getLeaderQualifier(this.view) : "",
+      lab: this.view && getLabFacts(this.view),
       isExpanded: tree.isExpanded,
       activeLine: tree.activeLine,
       // Null hides the checkboxes, which are useless to a user who can only read.
@@ -81,6 +84,12 @@ export class RowContextBuilder {
     const viewAgeMs = view?.frozen ? 0 : performance.now() - this.viewReceivedAt;
     return (view?.now ?? 0) + viewAgeMs;
   }
+}
+
+function getLabFacts(view: ViewState): RowContext["lab"] {
+  if (!view.status?.lab) return null;
+  const registries = Object.values(view.groups?.groups ?? {}).filter(({ kind }) => kind === "registry");
+  return { registries: registries.map(({ path }) => path), leaderNames: getLeaderNames(view) };
 }
 
 function getViewHighlights(view: ViewState, isSummaryVisible: boolean): ViewHighlights {

@@ -2,10 +2,12 @@
 import { html, nothing, render, type TemplateResult } from "lit";
 import { escapeInvisible, renderZnodeName } from "../../format/names";
 import { formatBytes, formatCount, pluralize } from "../../format/numbers";
+import { parentOf } from "../../format/paths";
 import { parseSequentialName } from "../../format/sequential_names";
 import { formatPointInTime } from "../../format/times";
 import { renderTruncatedName } from "../../format/truncated_names";
 import { formatZnodeKind, REDACTED_MESSAGE } from "../../format/znode_labels";
+import { OPEN_ELECTION } from "../../live/overview";
 import type { ChildRow, Preview, Previews } from "../../live/protocol";
 import { glyph, icon } from "../../ui/icons";
 import { formatStep, renderStepMarker } from "../../ui/step_marker";
@@ -38,6 +40,8 @@ interface RowDetails {
   /** The numbers of the summary's steps that refer to this znode. */
   steps: readonly number[];
   leaderQualifier: string;
+  /** See `getRemark`. */
+  remark?: string;
   /** Set if the row has columns. */
   cells?: Cells | undefined;
 }
@@ -82,7 +86,7 @@ function znodeContent(row: ChildRow, details: RowDetails): RowContent {
   const template = html`${changeSign ? html`<span class="row-change">${changeSign}</span>` : nothing}${expander}
     ${row.unreadable ? LOCK_ICON : glyph(row.kind, { sequential: row.sequential })}
     <span class="row-name">${renderName(row.name, depth, row.sequential ?? false, tooltip)}</span>
-    ${cells ? renderCells(row, cells) : renderCompactInfo(row, steps)}`;
+    ${cells ? renderCells(row, cells) : renderCompactInfo(row, steps, details.remark)}`;
   return { template, tooltip, label: labelParts.filter(Boolean).join(", ") };
 }
 
@@ -139,22 +143,24 @@ function describeCells(row: ChildRow, { preview, modified }: Cells): unknown[] {
   ];
 }
 
-function renderCompactInfo(row: ChildRow, steps: readonly number[]): TemplateResult {
-  const info = row.redacted ? renderRedactedInfo(row) : renderInfo(row);
+function renderCompactInfo(row: ChildRow, steps: readonly number[], remark = ""): TemplateResult {
+  const info = remark || (row.redacted ? renderRedactedInfo(row) : renderInfo(row));
   return html`<span class="row-info">${info}${steps.map((step) => renderStepMarker(step))}</span>`;
 }
 
 /** Returns the markup and accessible name of the row for a deleted znode. */
-export function tombstoneContent(tombstone: Tombstone, { path, depth, steps }: RowDetails): RowContent {
+export function tombstoneContent(tombstone: Tombstone, { path, depth, steps, remark }: RowDetails): RowContent {
   const { name, kind, owner_name: ownerName } = tombstone;
   const isSequential = parseSequentialName(name) !== null;
   const owner = ownerName && `was owned by ${escapeInvisible(ownerName)}`;
-  const labelParts = [escapeInvisible(name), "deleted", owner, formatSteps(steps)];
+  const labelParts = [escapeInvisible(name), "deleted", owner, remark, formatSteps(steps)];
   const template = html`<span class="row-change">−</span
     >${kind ? glyph(kind, { sequential: isSequential }) : html`<span class="glyph"></span>`}
     <span class="row-name">${renderName(name, depth, isSequential, escapeInvisible(path))}</span>
-    <span class="row-info">deleted${steps.map((step) => renderStepMarker(step))}</span>`;
-  return { template, label: labelParts.filter(Boolean).join(", ") };
+    <span class="row-info">${remark || "deleted"}${steps.map((step) => renderStepMarker(step))}</span>`;
+  const label = labelParts.filter(Boolean).join(", ");
+  if (!remark) return { template, label };
+  return { template, label, tooltip: "Its owner deleted this entry, because the leader is no longer a worker." };
 }
 
 /** Renders a znode's name. A name with invisible characters is not truncated, so that its escapes stay visible. */
@@ -167,7 +173,9 @@ function renderName(name: string, depth: number, isSequential: boolean, tooltip:
 
 /** Renders the most relevant fact about a znode: its owner, its child count or its size. */
 function renderInfo(row: ChildRow): TemplateResult | string {
-  const { children = 0, owner_name: owner, size, version } = row;
+  const { children = 0, size, version } = row;
+  // In the lab, a client without a name of its own is named after its znode.
+  const owner = row.name.endsWith(row.owner_name?.replace(/^…/, "") ?? "") && row.sequential ? "" : row.owner_name;
   if (row.unreadable) return "unreadable";
   if (row.is_leader || owner)
     return html`${row.is_leader ? CROWN_ICON : nothing}${owner ? html`<bdi>${escapeInvisible(owner)}</bdi>` : nothing}`;
@@ -229,6 +237,8 @@ export interface RowContext {
   stepsByPath: ReadonlyMap<string, readonly number[]>;
   /** See `getLeaderQualifier`. */
   leaderQualifier: string;
+  /** What `getRemark` needs to know about the demo lab. Null for any other cluster. */
+  lab?: { registries: readonly string[]; leaderNames: readonly string[] } | null;
   isExpanded: (path: string) => boolean;
   /** The number of the line that has the keyboard focus. */
   activeLine: number;
@@ -276,7 +286,16 @@ export class RowElement {
     const steps = context.stepsByPath.get(path ?? "") ?? [];
     const { leaderQualifier } = context;
     const cells = znode && hasPath ? getCells(znode, path, context) : undefined;
-    const details = { path: path ?? "", depth: line.depth, isExpanded, changeSign, steps, leaderQualifier, cells };
+    const details = {
+      path: path ?? "",
+      depth: line.depth,
+      isExpanded,
+      changeSign,
+      steps,
+      leaderQualifier,
+      cells,
+      remark: getRemark(line, context),
+    };
     this.updateContent(line, details, isChecked);
 
     const classes = [
@@ -327,6 +346,7 @@ export class RowElement {
       changeSign,
       steps.join(),
       leaderQualifier,
+      details.remark,
       isChecked,
       cells?.preview,
       cells?.modified,
@@ -353,6 +373,14 @@ export class RowElement {
     this.styles.set(name, value);
     this.element.style.setProperty(name, value);
   }
+}
+
+/** Explains two rows of the lab that would puzzle a beginner: the empty election, and a new leader's registry entry. */
+function getRemark(line: TreeLine, { lab }: RowContext): string {
+  if (!lab) return "";
+  if (line.kind === "znode") return line.path === OPEN_ELECTION && !line.row?.children ? "for your programs" : "";
+  if (line.kind !== "deleted" || !lab.registries.includes(parentOf(line.path))) return "";
+  return lab.leaderNames.includes(line.tombstone.owner_name ?? "") ? "owner leads" : "";
 }
 
 function getCells({ mtime, unreadable }: ChildRow, path: string, { table, now }: RowContext): Cells | undefined {

@@ -55,7 +55,7 @@ def test_messages_refer_only_to_pages_that_an_installation_has() -> None:
         assert read_page(page, section)
 
 
-@pytest.mark.parametrize("source", ["operations/health.md", "guide/applications.md"])
+@pytest.mark.parametrize("source", ["operations/health.md", "guide/applications.md", "teaching/self-study.md"])
 def test_links_of_a_served_page_can_be_followed(source: str) -> None:
     links = re.findall(r"([\w-]+)\.md#?([\w-]*)\)", (ROOT / "docs" / source).read_text("utf-8"))
     assert links

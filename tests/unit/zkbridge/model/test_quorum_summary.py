@@ -54,7 +54,8 @@ def test_summary_reports_missing_leader() -> None:
     summary = summarize(majority_members(3), "123", has_leader=False, serving="")
     assert (summary.status, summary.verdict) == ("3 of 3 up", "no quorum")
     assert (
-        "Enough servers are up, but there is no quorum leader. Writes fail until one is elected." in summary.sentences
+        "Enough servers are up, but there is no quorum leader. Reads and writes fail until one is elected."
+        in summary.sentences
     )
 
 

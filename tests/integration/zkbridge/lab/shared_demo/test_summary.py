@@ -159,10 +159,11 @@ async def test_kill_pause_and_stop_are_summarized(observed: ObservedCluster) -> 
         r"atlas leads /lab/election \(1\); 3 more are in line\. 3 members are in /lab/service_registry\. "
         r"The quorum leader of the 3 servers is server \d \(2\)\."
     )
+    timeout_note = r"( A session's timeout counts from its last heartbeat\.)?"
     observed.send_signal("atlas", "kill", signal.SIGKILL)
     await observed.wait_for_headline(
         r"atlas was killed \(1\), its session expired \d\.\d s later \(2\), boreas's watch fired \(3\), and it leads "
-        r"/lab/election \(4\)\."
+        r"/lab/election \(4\)\." + timeout_note
     )
     observed.send_signal("ceres", "pause", signal.SIGSTOP)
     await asyncio.sleep(1)
@@ -178,11 +179,11 @@ async def test_kill_pause_and_stop_are_summarized(observed: ObservedCluster) -> 
     observed.send_signal("boreas", "pause", signal.SIGSTOP)
     paused_and_expired = r"boreas was paused \(1\), its session expired \d\.\d s later \(2\), "
     await observed.wait_for_headline(
-        paused_and_expired + r"draco's watch fired \(3\), and it leads /lab/election \(4\)\."
+        paused_and_expired + r"draco's watch fired \(3\), and it leads /lab/election \(4\)\." + timeout_note
     )
     observed.send_signal("boreas", "resume", signal.SIGCONT)
     await observed.wait_for_headline(
-        paused_and_expired + r"draco leads /lab/election \(3\), and boreas was resumed .* later \(4\)\."
+        paused_and_expired + r"draco leads /lab/election \(3\), and boreas was resumed .* later \(4\)\." + timeout_note
     )
     assert len(observed.summary) == 5, observed.summary
 

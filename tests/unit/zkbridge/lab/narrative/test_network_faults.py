@@ -30,7 +30,7 @@ def test_long_partition_is_reported_with_the_session_expiry() -> None:
     partition(cluster)
     cluster.advance(500)
     assert cluster.headline == (
-        "ceres was partitioned from the ensemble by ann (1). Its session is still alive: after 4 s without a "
+        "ceres was partitioned from the ensemble by ann (1). Its session is still alive: 4 s after its last "
         "heartbeat, ZooKeeper deletes c_0000000002 and 1 more znode."
     )
     assert cluster.diagram.nodes["ceres"].lab.link_fault == "partitioned"
@@ -135,7 +135,7 @@ def test_server_pause_and_resume_are_reported() -> None:
     cluster.report("server-2", "requested", action="server.pause", actor="ann")
     cluster.report("server-2", "fault", fault="f1", action="server.pause", actor="ann", since=cluster.now)
     assert cluster.headline == (
-        "Server 2 was paused by ann (1). Writes are blocked until the ensemble elects a new quorum leader."
+        "Server 2 was paused by ann (1). Reads and writes are blocked until the ensemble elects a new quorum leader."
     )
     cluster.advance(750)
     cluster.modes = {"1": "follower", "2": "", "3": "leader"}

@@ -58,6 +58,14 @@ def test_other_paths_need_a_known_prefix() -> None:
     assert get_group(cluster, "/other").kind == ""
 
 
+@pytest.mark.parametrize("prefix", ["node_", "c_"])
+def test_path_like_the_lessons_accepts_any_prefix(prefix: str) -> None:
+    cluster = start()
+    cluster.put("/election-notes")
+    assert join(cluster, prefix, parent="/election-ann") == [get_group(cluster, "/election-ann").leader]
+    assert "/election-notes" not in cluster.advance(5_000).value("groups").groups
+
+
 def test_library_recipe_takes_precedence_until_it_leaves() -> None:
     cluster = start()
     locks = join(cluster, KAZOO_PREFIX)

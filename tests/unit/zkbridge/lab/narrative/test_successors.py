@@ -132,7 +132,7 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], list[str]], list[str]]] = [
         [
             "atlas was killed by ada (1), its session expired 4.1 s later (2), and ZooKeeper deleted c_0000000000 "
             "(3). First in line at /lab/election is boreas, which was killed.",
-            "boreas was killed by ada (1). Its session is still alive: after 4 s without a heartbeat, ZooKeeper "
+            "boreas was killed by ada (1). Its session is still alive: 4 s after its last heartbeat, ZooKeeper "
             "deletes c_0000000001 and 1 more znode.",
         ],
     ),
@@ -186,7 +186,7 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], list[str]], list[str]]] = [
         [
             "atlas was killed by ada (1), its session expired 4.0 s later (2), ZooKeeper deleted c_0000000000 (3), "
             "and boreas's watch fired (4). First in line at /lab/election is boreas, which was killed.",
-            "boreas was killed from outside Zooscope (1). Its session is still alive: after 4 s without a heartbeat, "
+            "boreas was killed from outside Zooscope (1). Its session is still alive: 4 s after its last heartbeat, "
             "ZooKeeper deletes c_0000000001 and 1 more znode.",
         ],
     ),
@@ -202,17 +202,18 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], list[str]], list[str]]] = [
     (
         successor_is_paused,
         [
-            "boreas was paused by ada (1). Its session is still alive: after 4 s without a heartbeat, ZooKeeper "
+            "boreas was paused by ada (1). Its session is still alive: 4 s after its last heartbeat, ZooKeeper "
             "deletes c_0000000001 and 1 more znode.",
             "atlas was killed by ada (1), its session expired 3.0 s later (2), and ZooKeeper deleted c_0000000000 "
-            "(3). First in line at /lab/election is boreas, which is paused.",
+            "(3). First in line at /lab/election is boreas, which is paused. "
+            "A session's timeout counts from its last heartbeat.",
         ],
     ),
     (
         successor_is_paused_and_resumed,
         [
             "atlas was killed by ada (1), its session expired 3.0 s later (2), boreas's watch fired (3), and it "
-            "leads /lab/election (4).",
+            "leads /lab/election (4). A session's timeout counts from its last heartbeat.",
             "boreas was resumed 3.9 s after it was paused (1). boreas's session is still alive.",
         ],
     ),

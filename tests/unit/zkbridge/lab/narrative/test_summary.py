@@ -499,7 +499,7 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], str], str]] = [
     ),
     (
         kill_leader_before_expiry,
-        "atlas was killed by ada (1). Its session is still alive: after 4 s without a heartbeat, ZooKeeper deletes "
+        "atlas was killed by ada (1). Its session is still alive: 4 s after its last heartbeat, ZooKeeper deletes "
         "c_0000000000.",
     ),
     (
@@ -559,7 +559,7 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], str], str]] = [
     ),
     (
         crash_by_signal,
-        "boreas was terminated by signal 11 (1). Its session is still alive: after 4 s without a heartbeat, ZooKeeper "
+        "boreas was terminated by signal 11 (1). Its session is still alive: 4 s after its last heartbeat, ZooKeeper "
         "deletes c_0000000001 and 1 more znode.",
     ),
     (
@@ -568,7 +568,7 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], str], str]] = [
     ),
     (
         pause,
-        "ceres was paused by ada (1). Its session is still alive: after 4 s without a heartbeat, ZooKeeper deletes "
+        "ceres was paused by ada (1). Its session is still alive: 4 s after its last heartbeat, ZooKeeper deletes "
         "c_0000000002 and 1 more znode.",
     ),
     (
@@ -609,7 +609,8 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], str], str]] = [
     (
         kill_while_paused,
         "atlas was paused by ada (1), was killed by ada 1.0 s later (2), its session expired 3.0 s later (3), and "
-        "ZooKeeper deleted c_0000000000 (4). boreas now leads /lab/election.",
+        "ZooKeeper deleted c_0000000000 (4). boreas now leads /lab/election. "
+        "A session's timeout counts from its last heartbeat.",
     ),
     (
         start_new_node,
@@ -644,7 +645,7 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], str], str]] = [
     ),
     (
         leading_server_killed_before_election,
-        "Server 2 was killed (1). Writes are blocked until the ensemble elects a new quorum leader.",
+        "Server 2 was killed (1). Reads and writes are blocked until the ensemble elects a new quorum leader.",
     ),
     (
         leading_server_killed,
@@ -919,8 +920,8 @@ def test_frequent_lock_handovers_are_aggregated() -> None:
         cluster.advance(20)
     cluster.advance(5000)
     assert cluster.headline == (
-        "59 members joined /lock (1), 59 members left /lock (2), and /lock changed holders 59 times (3). Session "
-        "0x3c now holds /lock."
+        "59 members joined /lock (1), 59 members left /lock (2), and /lock changed holders 59 times (3). "
+        "x-1-0000000059 now holds /lock."
     )
 
 
@@ -931,7 +932,7 @@ def test_many_joins_are_aggregated() -> None:
     for number in range(4):
         cluster.put(f"/jobs/leader/_c_c9c0fe03-1e4d-4f2b-9d3c-0a3b5f1d2e4f-latch-{number:010d}", owner=100 + number)
     cluster.advance(5_000)
-    assert cluster.headline == "4 members joined /jobs/leader (1) and session 0x64 leads /jobs/leader (2)."
+    assert cluster.headline == "4 members joined /jobs/leader (1) and …latch-0000000000 leads /jobs/leader (2)."
 
 
 def test_flapping_servers_are_aggregated() -> None:

@@ -28,6 +28,7 @@ from zkbridge.protocol.lab import Fault, Lab, LabNode
 from zkbridge.protocol.scenarios import RunScenario, ScenarioRun, Scenarios, ScenarioTarget, ShowStep, Step
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import Topic
+from zkbridge.protocol.tracing import Tracing
 from zkbridge.protocol.workload import Workload
 from zkbridge.protocol.znodes import Children
 
@@ -98,6 +99,8 @@ class FakeLab:
             return Workload(self.workload)  # type: ignore[arg-type]
         if topic.name == "classroom":
             return Classroom(question=self.poll.value(()))
+        if topic.name == "tracing":
+            return Tracing("", {})
         if topic.name == "lab":
             return Lab(self.faults, {}, {})
         return Status(self.state, now, "fake", 1)  # type: ignore[arg-type]
