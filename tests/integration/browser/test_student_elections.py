@@ -85,7 +85,7 @@ def test_programs_are_named_replaced_and_dismissed(operator: Page, start_program
 
 
 @pytest.mark.thorough
-def test_program_that_exits_on_disconnected_is_told_what_to_change(operator: Page, start_program: StartProgram) -> None:
+def test_program_that_exits_on_disconnected_gets_advice(operator: Page, start_program: StartProgram) -> None:
     name, _ = start_program("/election-exit", "node_")
     operator.button(f"Test {name}").click()
     operator.find(".player[data-step='1'] .player-next").click()

@@ -1,7 +1,7 @@
 """Explain the failovers of the users' own programs from what the tracing proxy saw.
 
 The lab's nodes report what happens to them. Any other program is silent, so the tree shows only that its znode was
-deleted. Its trace tells why, and the other candidates' traces tell whose watch fired.
+deleted. Its trace shows why, and the other candidates' traces show whose watch fired.
 """
 
 from __future__ import annotations

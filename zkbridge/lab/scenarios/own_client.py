@@ -44,7 +44,7 @@ NOTIFICATION_WAIT_SECONDS = 1.0
 _UNIQUE_ID = re.compile(rf"{UUID}|[0-9a-fA-F]{{8,}}|\d{{4,}}")
 
 _AFTER_EXPIRY = "Do not exit on Disconnected. On Expired, open a new session and create a new znode."
-_AFTER_DISCONNECTION = "Do not exit on Disconnected: the session is still alive, and the library reconnects by itself."
+_AFTER_DISCONNECTION = "Do not exit on Disconnected: the session is alive, and the library reconnects automatically."
 _AFTER_NOTIFICATION = "Whenever a watch fires, list the children again, and lead or watch the new predecessor."
 
 

@@ -16,7 +16,7 @@ import "./ensemble_band.css";
 export function renderEnsembleBand(
   view: ViewState,
   steps: readonly LocatedStep[],
-  showsHeartbeats: boolean,
+  showsHeartbeats = false,
 ): TemplateResult {
   const { ensemble } = view;
   const servers = sortServers(ensemble?.servers ?? {});

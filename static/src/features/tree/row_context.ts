@@ -86,7 +86,7 @@ export class RowContextBuilder {
   }
 }
 
-function getLabFacts(view: ViewState): RowContext["lab"] {
+function getLabFacts(view: ViewState): NonNullable<RowContext["lab"]> | null {
   if (!view.status?.lab) return null;
   const registries = Object.values(view.groups?.groups ?? {}).filter(({ kind }) => kind === "registry");
   return { registries: registries.map(({ path }) => path), leaderNames: getLeaderNames(view) };

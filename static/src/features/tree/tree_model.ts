@@ -2,6 +2,7 @@
 import { ancestorsOf, isInSubtree, isUnder, isValidPath, joinPath, nameOf, parentOf, ROOT } from "../../format/paths";
 import type { ChildRow } from "../../live/protocol";
 import type { ChildOrder } from "../../live/topics";
+import { isUserPath } from "../../live/overview";
 import type { ViewState } from "../../live/view";
 import type { QueryParams, Services } from "../../ui/services";
 import { ChildPageCache, type ChildQuery } from "./child_page_cache";
@@ -53,7 +54,8 @@ class ExpandedPaths {
   /** In the lab, expands the znodes of applications, such as elections and locks, unless they were toggled before. */
   expandNewApplications({ groups }: ViewState): void {
     const applicationPaths = Object.values(groups?.groups ?? {}).map(({ path }) => path);
-    for (const path of applicationPaths.sort()) {
+    // The lab's own come first, so that the students' elections do not use up the limit.
+    for (const path of applicationPaths.sort().sort((a, b) => Number(isUserPath(a)) - Number(isUserPath(b)))) {
       if (this.toggledPaths.size >= MAX_TOGGLES_FOR_AUTO_EXPANSION) return;
       if (this.toggledPaths.has(path) || path === CLASSROOM_PATH) continue;
       this.toggledPaths.add(path);

@@ -82,9 +82,12 @@ it("keeps a removed group in the selector", () => {
   expect(root.querySelector("option")!.textContent).toBe("/election_herd (removed)");
 });
 
-/** Returns the labels in the diagram's group menu, for one election at each path. */
+/** Returns the labels in the diagram's group menu, for one election at each path. Only /election is empty. */
 function renderGroupMenuLabels(paths: string[]): string[] {
-  const groups = paths.map((path): [string, Group] => [path, { path, kind: "election", layout: "", members: [] }]);
+  const groups = paths.map((path): [string, Group] => {
+    const members = path === "/election" ? [] : [{ path: `${path}/c_0000000000` }];
+    return [path, { path, kind: "election", layout: "", members }];
+  });
   const root = document.createElement("div");
   // Any sample of a running cluster would do, because its groups are replaced.
   const view = { ...sample("five"), groups: { groups: Object.fromEntries(groups) } };
@@ -92,11 +95,11 @@ function renderGroupMenuLabels(paths: string[]): string[] {
   return [...root.querySelectorAll(".diagram-group-select option")].map((option) => option.textContent);
 }
 
-it("starts each label with the path, followed by the kind of group", () => {
-  expect(renderGroupMenuLabels(["/election", "/election_herd", "/election-ann"])).toEqual([
-    "/election",
-    "/election_herd (election)",
-    "/election-ann (election)",
+it("starts each label with the path, adds the kind of group unless the path says it, and lists empty groups last", () => {
+  expect(renderGroupMenuLabels(["/election", "/jobs", "/election-annabelle-smith"])).toEqual([
+    "/jobs (election)",
+    "/election-annabelle-smith",
+    "/election (empty)",
   ]);
 });
 
@@ -202,7 +205,7 @@ it("describes the member that last left a registry, but only for a while", () =>
   expect(describeGroup(diagram, registry, { now: NOW })).toBe("draco left: its address n_…2 was deleted 4.3 s later.");
   // A departure is mentioned for one minute.
   expect(describeGroup(diagram, registry, { now: NOW + 120_000 })).toBe(
-    "Members of /service_registry. This group has no leader.",
+    "Each worker registers its address. A new leader deletes its entry.",
   );
 });
 
