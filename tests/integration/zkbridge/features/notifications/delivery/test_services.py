@@ -13,7 +13,7 @@ import pytest
 from msgspec.structs import replace
 
 from dashboard.pages.receiver_forms import SERVICE_FORMS
-from tests.unit.zkbridge.features.notifications.test_receivers import LINK, make_notification
+from tests.integration.zkbridge.features.notifications.delivery.test_receivers import LINK, make_notification
 from tests.unit.zkbridge.zookeeper.certificates import CertificateAuthority
 from zkbridge.features.notifications import failures
 from zkbridge.features.notifications.failures import Failure, Outcome
