@@ -51,6 +51,7 @@ nav:
       - guide/directories.md
       - guide/usage.md
       - guide/decoders.md
+      - guide/recognizers.md
       - guide/servers.md
       - guide/health.md
       - guide/outage.md

@@ -21,6 +21,7 @@ BRIDGE_LAYERS = (
     "zkbridge.datadir",
     "zkbridge.doctor",
     "zkbridge.bridge",
+    "zkbridge.recognizers",
     "zkbridge.features.overview",
     "zkbridge.features.history",
     "zkbridge.features.notifications",

@@ -2,7 +2,8 @@
 
 A declaration describes the znodes of one application, such as Kafka, and how to interpret them.
 
-- `declarations` defines the API for writing declarations, and `registry` lists all declarations.
+- `declarations` defines the API for writing declarations, and `registry` lists all declarations. Plugins import
+  that API from `zkbridge.recognizers`.
 - `feature` connects `detector` to the bridge, which evaluates the declarations as the tree changes.
 - `matches` finds the paths at which a declaration may apply, and `group_reader` calls it there. `tallies` runs its
   counters, and `failures` logs its errors. `group_builder` and `members` turn its result into a group.

@@ -561,9 +561,10 @@ class PatternIndex(Generic[Value]):
                 regex = re.compile(pattern.replace(".+", "[^/]+"), re.DOTALL)
                 key = (literal_index, names[-1 - literal_index])
                 self._by_literal.setdefault(key, []).append((len(names), regex, value))
-            else:
-                assert len(names) == 1, f"{pattern!r} has several segments, so at least one must be a literal"
+            elif len(names) == 1:
                 values_by_pattern.setdefault(pattern, []).append(value)
+            else:
+                raise ValueError(f"The pattern {pattern!r} has several segments, so at least one must be a literal.")
         self._depth = max((depth for depth, _ in self._by_literal), default=0) + 1
         # Patterns are compiled separately, because a plugin's pattern can have its own groups and flags.
         self._patterns = [(re.compile(pattern, re.DOTALL), values) for pattern, values in values_by_pattern.items()]

@@ -82,6 +82,7 @@ class ApplicationDetector:
             exceeds its time slice.
         lock_wait_ms: How long a contender must exist before a generic lock is examined.
         to_monotonic: Converts the current time for the throttles and the retention of empty groups.
+        failures: Handles the exceptions that declarations raise. By default, they are logged.
     """
 
     _decode_budget_bytes = MAX_DECODED_BYTES
@@ -95,6 +96,7 @@ class ApplicationDetector:
         hidden: PathFilter = NO_FILTER,
         lock_wait_ms: Ms = 0,
         to_monotonic: Callable[[Ms], Ms] = lambda now: now,
+        failures: FailureLog | None = None,
     ) -> None:
         self._tree = tree
         self._to_monotonic = to_monotonic
@@ -114,7 +116,7 @@ class ApplicationDetector:
 
         self.required_znodes = RequiredZnodes()
         self.known = KnownApplications()
-        failures = FailureLog()
+        failures = failures or FailureLog()
         self._budget = CpuBudget(cpu_clock or (lambda: 0.0))
         self._host_names = HostNames()
         self._matches = MatchIndex(tree, self._index, hidden)

@@ -6,10 +6,10 @@ A declaration describes the znodes of one application. If several declarations m
 from __future__ import annotations
 
 import logging
+import re
 from collections.abc import Iterator
 from importlib.metadata import entry_points
-
-import msgspec
+from typing import get_args
 
 from zkbridge.features.applications import (
     clickhouse,
@@ -35,20 +35,30 @@ ENTRY_POINT_GROUP = "zooscope.applications"
 logger = logging.getLogger(__name__)
 
 
+def validate_declaration(declaration: object) -> None:
+    """Raise `ValueError` unless ``declaration`` is a `Declaration` with a valid kind and valid patterns."""
+    if not isinstance(declaration, Declaration):
+        raise ValueError(f"Expected a zkbridge.recognizers.Declaration, but got a {type(declaration).__name__}.")
+    kinds = get_args(GroupKind)
+    if declaration.kind not in kinds:
+        names = ", ".join(filter(None, kinds))
+        raise ValueError(f"{declaration.title} has the unknown kind {declaration.kind!r}. Use one of: {names}.")
+    try:
+        DeclarationIndex([declaration])
+        PatternIndex(declaration.rows.items())
+    except re.error as error:
+        raise ValueError(f"{declaration.title} has the invalid pattern {error.pattern!r}: {error}.") from None
+
+
 def load_plugins() -> Iterator[Declaration]:
     """Yield the declarations that installed packages provide through entry points.
 
-    Invalid declarations are logged and skipped. See docs/guide/applications.md.
+    Invalid declarations are logged and skipped. See docs/guide/recognizers.md.
     """
     for entry_point in entry_points(group=ENTRY_POINT_GROUP):
         try:
             declaration = entry_point.load()
-            if not isinstance(declaration, Declaration):
-                raise TypeError(f"{entry_point.value} is not a zkbridge.features.applications.declarations.Declaration")
-            # These calls raise an error if the kind or a pattern is invalid.
-            msgspec.convert(declaration.kind, GroupKind)
-            DeclarationIndex([declaration])
-            PatternIndex(declaration.rows.items())
+            validate_declaration(declaration)
         except Exception:
             logger.exception("Cannot load the application declaration %s", entry_point.name)
         else:

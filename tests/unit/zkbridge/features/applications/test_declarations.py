@@ -7,10 +7,7 @@ that identifies an application even if it has no members.
 from __future__ import annotations
 
 import json
-import sys
 import time
-from importlib.metadata import EntryPoint
-from types import ModuleType
 from typing import Any
 from urllib.parse import quote
 
@@ -19,7 +16,6 @@ import pytest
 from hypothesis import assume, example, given, settings
 from hypothesis import strategies as st
 
-from tests import ROOT
 from tests.support.results import numbers_in
 from tests.unit.zkbridge.features.applications.cases import (
     CASES,
@@ -313,32 +309,6 @@ HOSTILE_DATA = {
 @pytest.mark.parametrize("data", HOSTILE_DATA.values(), ids=HOSTILE_DATA)
 def test_applications_are_detected_with_hostile_data(data: bytes) -> None:
     detect_all_with_data(data)
-
-
-def test_documented_plugin_example_works(monkeypatch: pytest.MonkeyPatch) -> None:
-    text = (ROOT / "docs/guide/applications.md").read_text()
-    code = text.split("```python\n")[1].split("```")[0]
-    assert len(code.splitlines()) <= 30
-    monkeypatch.setitem(sys.modules, "acme_zooscope", module := ModuleType("acme_zooscope"))
-    exec(code, module.__dict__)  # noqa: S102
-    entry_points = [
-        EntryPoint("acme-scheduler", "acme_zooscope:SCHEDULER", registry.ENTRY_POINT_GROUP),
-        EntryPoint("critical", "acme_zooscope:NOTHING", registry.ENTRY_POINT_GROUP),
-        EntryPoint("not-a-declaration", "acme_zooscope:read", registry.ENTRY_POINT_GROUP),
-    ]
-    monkeypatch.setattr(registry, "entry_points", lambda group: entry_points)
-    declarations = (*registry.load_plugins(), *registry.DECLARATIONS)
-    assert len(declarations) == len(registry.DECLARATIONS) + 1
-    node = to_json(host="n1", version=3)
-    tree = build_tree(("/acme/nodes/a", A, node), ("/acme/nodes/b", B, b"{}"), ("/acme/master", A, b""))
-    put_znode(tree, "/acme/queue/job-1", Znode())
-    detector = ApplicationDetector(tree, declarations=declarations)
-    detector.rescan()
-    detector.refresh(0.0)
-    group = detector.get("/acme")
-    assert group is not None
-    assert describe_members(group) == ("*n1 version 3", "b version ?")
-    assert (group.layout, group.leader_name, numbers_in(group.message)) == ("Acme scheduler", "n1", [1])
 
 
 def test_failing_declaration_is_logged_once_and_does_not_affect_other_applications(

@@ -1,0 +1,97 @@
+"""Tests of the public interface for recognizers. tests/integration/zkbridge/test_recognizers.py runs the example."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from importlib.metadata import EntryPoint
+
+import pytest
+
+from tests import ROOT
+from zkbridge.features.applications import registry, tallies
+from zkbridge.recognizers import (
+    ApplicationProblem,
+    ApplicationStatus,
+    Declaration,
+    Ephemeral,
+    Row,
+    ZnodeView,
+    recognize,
+)
+
+WORKERS = Declaration("Acme", "workers/.+", "membership")
+INVALID_PATTERN = Declaration("Acme", ".+/.+", "membership")
+ZNODES = {"/acme/workers/1": Ephemeral(1, "alpha")}
+
+
+def test_guide_shows_each_file_of_the_example_package() -> None:
+    guide = (ROOT / "docs/guide/recognizers.md").read_text()
+    for name in ("pyproject.toml", "acme_zooscope.py", "test_acme_zooscope.py"):
+        assert (ROOT / "docs/examples/acme-zooscope" / name).read_text() in guide
+
+
+def test_invalid_plugins_are_skipped(monkeypatch: pytest.MonkeyPatch) -> None:
+    names = ("MISSING", "ZNODES", "INVALID_PATTERN", "WORKERS")
+    entry_points = [EntryPoint(name, f"{__name__}:{name}", registry.ENTRY_POINT_GROUP) for name in names]
+    monkeypatch.setattr(registry, "entry_points", lambda group: entry_points)
+    assert list(registry.load_plugins()) == [WORKERS]
+
+
+def test_only_the_applications_of_the_given_declaration_are_returned() -> None:
+    znodes = {**ZNODES, "/b/workers/1": Ephemeral(2, b"beta"), "/election/c_0000000001": Ephemeral(3)}
+    members = {path: application.members for path, application in recognize(WORKERS, znodes).items()}
+    assert members == {"/acme": ["alpha"], "/b": ["beta"]}
+
+
+def test_problem_is_reported_once_the_znodes_are_old_enough() -> None:
+    def read(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus:
+        problem = ApplicationProblem("Stuck.", "Restart it.", after_ms=root.znode.ctime + 60_000, transition="Busy.")
+        return ApplicationStatus([(znode, znode.text) for znode in matches], problems=[problem])
+
+    declaration = Declaration("Acme", "workers/.+", "membership", read)
+    states = [recognize(declaration, ZNODES, age_seconds=age)["/acme"].state for age in (59, 61)]
+    assert states == ["changing", "warning"]
+
+
+def test_counters_are_complete_when_they_need_several_refreshes(monkeypatch: pytest.MonkeyPatch) -> None:
+    def read(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus:
+        return ApplicationStatus([(matches[0], str(root.totals.get("jobs")))])
+
+    monkeypatch.setattr(tallies, "MAX_COUNTED_PER_REFRESH", 2)
+    declaration = Declaration("Acme", "workers/.+", "membership", read, counters={"jobs/.+": lambda job: {"jobs": 1}})
+    znodes = {**ZNODES, **{f"/acme/jobs/{number}": "" for number in range(11)}}
+    assert recognize(declaration, znodes)["/acme"].members == ["11"]
+
+
+def fail(*znodes: object) -> Iterator[Row]:
+    raise KeyError("missing field")
+
+
+@pytest.mark.parametrize(
+    "functions",
+    [
+        {"read": fail},
+        {"rows": {"workers/.+": fail}},
+        {"counters": {"workers/.+": fail}, "read": lambda root, matches: root.totals},
+    ],
+    ids=["read", "rows", "counters"],
+)
+def test_exception_of_a_recognizer_reaches_the_caller(functions: dict[str, object]) -> None:
+    with pytest.raises(KeyError, match="missing field"):
+        recognize(Declaration("Acme", "workers/.+", "membership", **functions), ZNODES)
+
+
+@pytest.mark.parametrize(
+    ("declaration", "znodes", "culprit"),
+    [
+        (WORKERS, {"acme/workers/1": ""}, "acme/workers/1"),
+        (WORKERS, {"/acme/": ""}, "/acme/"),
+        (WORKERS, {"/acme": Ephemeral(0)}, "session"),
+        (Declaration("Acme", "workers/.+", "cluster"), ZNODES, "cluster"),
+        (Declaration("Acme", "workers/(", "membership"), ZNODES, "pattern"),
+        (INVALID_PATTERN, ZNODES, "literal"),
+    ],
+)
+def test_invalid_input_is_named(declaration: Declaration, znodes: dict[str, str | Ephemeral], culprit: str) -> None:
+    with pytest.raises(ValueError, match=culprit):
+        recognize(declaration, znodes)
