@@ -21,7 +21,7 @@ FRONTEND_SOURCES := $(shell find static/src -type f ! -name protocol.d.ts ! -nam
 NODE := static/node_modules/.zooscope
 DIST := static/dist/.zooscope
 
-.PHONY: help demo dev release docs docs-images screenshots pin audit schemas check coverage fuzz soak bench test-plans test-retention test-undo test-history
+.PHONY: help help-all demo dev release docs docs-images screenshots pin audit schemas check coverage fuzz soak bench test-plans test-retention test-undo test-history
 .PHONY: test test-integration test-integration-3.9 test-all test-frontend test-frontend-to-log test-python
 .PHONY: test-postgres test-kerberos test-deployment test-applications test-datadir test-faults test-release
 .PHONY: test-endurance test-application-faults test-compatibility test-newest-python test-firefox test-overhead
@@ -37,6 +37,12 @@ help:
 	@echo "  make test-integration   Run the tests with real servers, processes and a browser"
 	@echo "  make check              Run ruff, mypy, Prettier, oxlint and tsc"
 	@echo "  make docs               Build the documentation site in build/docs/"
+	@echo "  make release            Build a wheel and a source distribution in dist/; both include the front end"
+	@echo "  make help-all           Also list the other test suites and the maintenance targets"
+	@echo
+	@echo "To monitor an existing cluster: .venv/bin/zooscope serve"
+
+help-all: help
 	@echo
 	@echo "Other tests"
 	@echo "  make test-all           Run both tiers, with their slow tests; do this before a release"
@@ -76,9 +82,6 @@ help:
 	@echo "  make schemas            Regenerate the schemas, types and references that are derived from the source"
 	@echo "  make pin                Write the installed Python package versions to .constraints.txt"
 	@echo "  make audit              Look up known vulnerabilities of the pinned Python and npm packages"
-	@echo "  make release            Build a wheel and a source distribution in dist/; both include the front end"
-	@echo
-	@echo "To monitor an existing cluster: .venv/bin/zooscope serve"
 
 DEMO_OPTIONS = $(if $(HOST),--host '$(HOST)') $(if $(PORT),--port '$(PORT)') $(if $(SERVERS),--servers '$(SERVERS)') \
 	$(if $(NODES),--nodes '$(NODES)') $(if $(PREVIEW),--preview-bytes '$(PREVIEW)')
