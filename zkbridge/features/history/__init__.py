@@ -4,16 +4,19 @@
 
 1. **One source.** Every row comes from something that the mirror has applied. The transaction stream directly supplies
    only session events, and the ACLs and znode types in the leader's snapshot.
-2. **The end of the history equals the tree.** For each path that is not pending in the mirror, the last rows state the
-   tree's existence, value and ACL version. `head` keeps that true, and `reconciliation` restores it after a gap. When a
-   subtree becomes unreadable, the mirror drops its descendants, so the history does too. Such rows have `Row.access`.
-   Users see only an *access marker* on the subtree's root, and another when access returns.
+2. **The end of the history equals the tree.** A path is *pending* while the mirror still has to read it. For every
+   other path, the last rows agree with the tree on whether the znode exists, on its value, and on its ACL version.
+   `head` maintains this agreement, and `reconciliation` restores it after a gap. When a subtree becomes unreadable, the
+   mirror drops its descendants, so the history does too. The rows that remove those descendants, and later put them
+   back, have `Row.access` set. Users do not see them. They see only one *access marker* on the subtree's root when
+   access is lost, and another when access returns.
 3. **Append only.** A change that no event reported is dated when it was noticed. Nothing is inserted before a row that
    a client has read, and no ID is replaced.
-4. **What Zooscope knows it may not list is never stored,** and neither is an ACL that it may not read.
-5. **One rule restricts values to admins.** `past_access` states it.
+4. **Znodes under an unreadable znode are never stored,** once Zooscope knows that it is unreadable. For example, if
+   Zooscope may not read /vault, the name /vault/key is not stored. Neither is an ACL that Zooscope may not read.
+5. **One rule restricts values to admins.** `past_access` states that rule.
 
-One change, from the event to the disk. A client writes /app/config at zxid 42:
+This is how one change gets from the watch event to the disk. A client writes /app/config at zxid 42:
 
 1. The mirror gets a watch event, rereads the znode, and updates the tree. `head` observes that difference, and
    remembers that the history still has the write from zxid 30.
@@ -28,8 +31,9 @@ One change, from the event to the disk. A client writes /app/config at zxid 42:
 The other modules:
 
 - The store: `change_store` connects `change_writer`, `reconciliation` (fed by `snapshot`), `retention` and
-  `change_reader` (with `tree_at` and `aggregates`). `lifetimes` is their index. `archive` and `fair_share` keep rare
-  changes for longer than the others. `format_3` migrates older files.
+  `change_reader` (with `tree_at` and `aggregates`). `lifetimes` is an index that these modules use to find the paths
+  that existed at a zxid. `archive` and `fair_share` keep rare changes for longer than the others. `format_3` migrates
+  older files.
 - Commands: `queries`, `point_in_time`, `session_activity` and `usage` read through `change_queries`. `tree_playback`
   provides the tree for saved recordings, and shares `past_znodes` with `tree_at`.
 - Restore: `restore_points` finds the moment to go back to, with the queries in `restore_point_reader`.

@@ -1,7 +1,8 @@
 """Read the ACLs that the history lacks: slowly in the background, and at once before a deletion.
 
-Watches report no ACLs. The transaction stream does, but only a server can say whether Zooscope may read their password
-digests. An ACL is stored in the existing row of the znode's creation or last ACL change, so reading it adds no change.
+Watches report no ACLs. The transaction stream reports them, but their password digests are masked before they are
+stored, because only a server can say whether Zooscope may read those digests. An ACL is stored in the existing row of
+the znode's creation or last ACL change, so reading it adds no change.
 """
 
 from __future__ import annotations
@@ -29,10 +30,12 @@ from zkbridge.zookeeper.session import ZooKeeperError
 
 READS_PER_SECOND = 200
 
-# A znode that is deleted sooner costs no request.
+# An ACL is read only once its row is this old. A znode that is deleted sooner, such as a queue item, then costs no
+# request.
 MIN_AGE_SECONDS = 5.0
 
-# An ACL that is too large to record can have a megabyte, so each one slows the background reads down.
+# The background reads pause this long for each ACL that was not recorded. The cause may be that the ACL is too large to
+# record, and then its reply can have a megabyte.
 FAILURE_PAUSE_SECONDS = 0.1
 
 # How long a deletion waits for the history, apart from the time for the reads.
@@ -43,7 +46,11 @@ MAX_FAILED_PATHS = 10_000
 
 
 class AclRecorder:
-    """Complete the rows of ``recorder``. ``report_coverage`` receives None while the coverage is unknown."""
+    """Fill in the missing ACLs in the rows of ``recorder``.
+
+    Args:
+        report_coverage: Receives how many znodes have a recorded ACL, or None while that number is unknown.
+    """
 
     def __init__(
         self,
@@ -60,9 +67,11 @@ class AclRecorder:
         self._report_coverage = report_coverage
         self._failed_paths: set[Path] = set()
         self._has_uncounted_failures = False
-        # Hidden digests are retried once after a start, because the credentials may have changed.
+        # A server hides the password digests in an ACL unless Zooscope has the ADMIN permission. Such ACLs are read
+        # once more after each start, because Zooscope's credentials may have changed.
         self._is_first_pass = True
-        # After a timeout, deletions do not wait again until the history has caught up.
+        # Set when a deletion has timed out while it waited for the history. Later deletions then do not wait, until the
+        # history has caught up.
         self._has_timed_out = False
 
     async def run(self) -> None:
@@ -90,7 +99,7 @@ class AclRecorder:
         if not self._is_recording():
             return Restorable(missing_count=None)
         paths = {path for path in request.paths if (znode := self._tree.get(path)) and not znode.session}
-        # An unreadable znode may have been written unseen.
+        # An unreadable znode counts as not restorable, because it may have been written without Zooscope noticing.
         readable = [path for path in paths if path not in self._tree.unreadable]
         recorded_count = await self._recorder.queries.count_recorded_values(readable) if readable else 0
         return Restorable(len(paths) - recorded_count)
@@ -131,7 +140,10 @@ class AclRecorder:
             self._recorder.note_missing_acl((due[-1].zxid, due[-1].number + 1) if due else start)
 
     async def _record(self, rows: Sequence[RowAcl], generation: int) -> list[RowAcl]:
-        """Read and store the ACLs of rows that were listed at a `Tree.generation`. Return those that were read."""
+        """Read and store the ACLs of ``rows``, and return the rows whose znodes were read.
+
+        ``generation`` is the `Tree.generation` at the time when the rows were listed.
+        """
         rows = [
             row for row in rows if (znode := self._tree.get(row.path)) and not (znode.is_unreadable or znode.session)
         ]
@@ -144,7 +156,8 @@ class AclRecorder:
                 for row, reply in zip(batch, replies, strict=True)
                 if reply != NO_NODE
             ]
-        # After a data loss, another znode can have the same czxid.
+        # If the tree was reloaded meanwhile, the ensemble may have lost data. A different znode can then have the same
+        # path and czxid, so the replies may not belong to these rows.
         if generation != self._tree.generation or not self._recorder.is_current:
             raise CommandError("not-live", "The tree was reloaded while its ACLs were being read.")
         if filled := [row for row in results if row.acl]:
@@ -153,7 +166,8 @@ class AclRecorder:
         self._failed_paths.difference_update(row.path for row in filled)
         self._failed_paths.update(failed[: MAX_FAILED_PATHS - len(self._failed_paths)])
         self._has_uncounted_failures |= len(self._failed_paths) == MAX_FAILED_PATHS
-        # If the ACL has changed, this adds the row that the new one belongs to.
+        # A row may have stayed without an ACL because the znode's ACL has changed since. Rereading the znode then adds
+        # an 'acl' row, in which the new ACL can be stored later.
         self._mirror.reread(row.path for row in results if not row.acl)
         return results
 

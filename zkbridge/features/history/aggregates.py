@@ -49,14 +49,16 @@ _IS_SESSION_CLOSE = "zxid IN (SELECT zxid FROM session_events WHERE closed)"
 _SUMS = f"""{_UNIQUE_AUTHOR} AS author, coalesce(sum(writes) FILTER (NOT is_session_close), 0)::BIGINT AS writes,
     count(*) FILTER (kind = 'created') AS created, count(*) FILTER (kind = 'deleted') AS deleted"""
 
-# Assigns each row to the innermost of the reported subtrees. There can be millions of parents, but only few of these.
+# Sums the writes by subtree and session. Each row counts for the innermost reported subtree that contains it. Grouping
+# by parent would be too expensive: there can be millions of parents, but only a few reported subtrees.
 _CREATE_SUBTREE_WRITES = f"""CREATE OR REPLACE TEMP TABLE subtree_writes AS
     SELECT CASE {{cases}} END AS subtree, session, {_SUMS} FROM (
         SELECT *, path(parent, name) || '/' AS prefix, {_IS_SESSION_CLOSE} AS is_session_close
         FROM changes WHERE {{in_range}}
     ) GROUP BY subtree, session"""
 
-# A row is sampled in proportion to the writes that it stands for.
+# Selects a sample of the rows. One row can combine several writes (see `Row.writes`), so its chance of being sampled is
+# proportional to that number.
 _SELECT_SAMPLE = f"""
 SELECT parent, if(kind = 'data', path(parent, name), NULL), sum(greatest(writes, $step))::BIGINT FROM changes
 WHERE {{in_range}} AND (hash(zxid, path_hash) >> 1)::BIGINT % $step < writes AND NOT {_IS_SESSION_CLOSE} GROUP BY ALL

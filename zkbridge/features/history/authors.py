@@ -14,7 +14,7 @@ MAX_USER_CHANGES = 10_000
 
 
 class Authors:
-    """Tell who made a change: a user of Zooscope, or another client's session.
+    """Determine who made a change: a user of Zooscope, or another client's session.
 
     Args:
         session_name: Returns the name of a session, or ''.
@@ -29,14 +29,18 @@ class Authors:
         self._own_sessions = set[int]()
 
     def attribute_to_user(self, user: str, zxid: int, session: int) -> SessionEvent | None:
-        """Note who requested a transaction. Return an event to record if it is the session's first."""
+        """Note which user requested a transaction.
+
+        If this is the first such transaction of ``session``, return an event that the caller must record.
+        """
         self._user_changes[zxid] = user, session
         if len(self._user_changes) > MAX_USER_CHANGES:
             del self._user_changes[next(iter(self._user_changes))]
         if session in self._own_sessions:
             return None
         self._own_sessions.add(session)
-        # This session's rows name the user as their author, so record the session's own name in a separate event.
+        # ``session`` is Zooscope's own session. The author of its rows is the user and not the session's name, so the
+        # name is recorded in a separate event.
         return SessionEvent(session, zxid, time_ms=0, closed=False, name=OWN_SESSION_NAME)
 
     def forget_user_changes(self) -> None:

@@ -74,7 +74,8 @@ async def fetch_values(rows: Sequence[Row], tree: Tree, source: ValueSource, hid
         # complete value, or show that the value was overwritten.
         if znode is not None and znode.mzxid >= row.zxid:
             result = with_value(row, znode, hidden)
-            # The mirror can count a znode as unreadable until it has asked the server.
+            # The mirror can provisionally count a znode as unreadable until it has asked the server. Such a value is
+            # therefore fetched too.
             if result.missing not in ("pending", "was-unreadable"):
                 finished.append(result)
                 continue

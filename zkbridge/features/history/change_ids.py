@@ -1,9 +1,12 @@
-"""Change IDs, and how to resume from one that this history does not contain.
+"""Change IDs, and how to resume from an ID that this history does not contain.
 
-A position means something only in the history that assigned it. Watches give some changes only an upper bound for their
-zxid, and they coalesce writes, so two bridges order the same changes differently. An ID therefore also has the time of
-its row and a checksum of what changed, and it is used as a position only if this history has exactly that row. Rows
-from the transaction stream are the same on every bridge. All other rows have numbers that are unique to their bridge.
+A *position* is a row's zxid and number. It is meaningful only in the history that assigned it. Watches give some
+changes only an upper bound for their zxid, and they coalesce writes, so two bridges can order the same changes
+differently. A client that fails over from one bridge to another could then skip changes.
+
+An ID therefore also contains the time of its row, and a checksum of the row's kind and path. The ID is used as a
+position only if this history has exactly that row. Rows from the transaction stream are the same on every bridge. All
+other rows have numbers that are unique to their bridge.
 """
 
 from __future__ import annotations
@@ -21,10 +24,12 @@ from zkbridge.model.observations import format_hex
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.history import CHANGE_ID_PATTERN, PastChange
 
-# Resuming from an unknown ID repeats this period before it, for the changes that the other history had ordered later.
+# A client that resumes from an unknown ID receives the changes from this long before the ID's time again. The bridge
+# that issued the ID may have ordered some of those changes after it, so the client may not have seen them.
 REPEATED_MS = 2_000
 
-# A gap marker that is not stored has the ID of the preceding row, with this suffix to keep IDs distinct.
+# `resume_after` can make up a gap marker that is not in the history. That marker gets the ID of the preceding row plus
+# this suffix, so that the two IDs differ.
 _MARKER_SUFFIX = "-gap"
 
 
@@ -78,7 +83,8 @@ async def resume_after(history: ChangeQueries, query: ReadChanges, text: str) ->
     rows = (await history.read(replace(earlier, include_gaps=True, include_data=False))).rows
     position = (rows[0].zxid, rows[0].number) if rows else (0, 0)
     marker_id = (format_change_id(rows[0]) if rows else format_position(*position)) + _MARKER_SUFFIX
-    # The marker extends to the present, because this history can have a gap that began before the position.
+    # The marker extends to the present. This history can have a real gap that began before the position and ended
+    # later, and the client would not receive that gap's own marker.
     return position, [_build_marker(marker_id, position[0], since_ms, int(time.time() * 1000))]
 
 

@@ -44,7 +44,8 @@ class ChangeQueries:
 
     Args:
         prepare: Sends the buffered rows before a query, or raises `CommandError`.
-        limit_to_settled: Excludes the rows before which others can still be inserted.
+        limit_to_settled: Changes a request so that it ends before the first position at which a row can still be
+            inserted.
     """
 
     def __init__(

@@ -123,14 +123,15 @@ COUNTER_COLUMNS = {
 
 _CHANGE_COLUMNS = {"parent_hash": "UINTEGER DEFAULT 0", "path_hash": "UINTEGER DEFAULT 0", **ROW_COLUMNS}
 
-# See `zkbridge.features.history.archive`. `znode_kind`, `ttl_ms` and `owner` come from the znode's creation, and `acl`
-# is the one in force from `acl_key` to the version's end. A key is a `sort_key`.
+# See `zkbridge.features.history.archive`. `znode_kind`, `ttl_ms` and `owner` come from the znode's creation. `acl` is
+# the ACL that the znode had from the position `acl_key` until the version ended. `created_key` and `acl_key` are
+# positions in the form of the macro `sort_key`.
 _ARCHIVE_COLUMNS = {name: kind.partition(" ")[0] for name, kind in _CHANGE_COLUMNS.items()} | {
     "owner": "BIGINT",
     "created_key": "HUGEINT",
     "created_ms": "BIGINT",
     "acl_key": "HUGEINT",
-    # The overwrite or deletion.
+    # The remaining columns describe the overwrite or deletion that ended the version.
     "is_deleted": "BOOLEAN",
     "end_zxid": "BIGINT",
     "end_number": "UINTEGER",
@@ -144,8 +145,8 @@ _ARCHIVE_COLUMNS = {name: kind.partition(" ")[0] for name, kind in _CHANGE_COLUM
     "is_restricted": "BOOLEAN",
 }
 
-# `progress` holds the zxid that the history had reached at each hour, in order, while the clock could be trusted.
-# Three tables have a single row:
+# `progress` gets one row per hour, with the time and the zxid that the history had reached. No row is added while the
+# clock cannot be trusted. Three other tables have a single row:
 # - `watermark` holds the zxid and the time up to which the history is complete.
 # - `pruned` holds the zxid up to which retention has removed rows: the horizon.
 # - `retention` holds the zxid up to which versions have been archived, and the `ClockState` as JSON.
@@ -182,7 +183,7 @@ def _connect(file: str) -> duckdb.DuckDBPyConnection:
             "memory_limit": "256MB",
             "autoinstall_known_extensions": False,
             "disabled_optimizers": "join_order,build_side_probe_side",
-            # DuckDB takes a common table for a small one, and would join millions of rows in a nested loop.
+            # DuckDB assumes that a common table expression is small, and would join millions of rows in a nested loop.
             "asof_loop_join_threshold": 0,
         },
     )
@@ -215,7 +216,8 @@ IS_PATH = "parent_hash = hash_path($parent) AND path_hash = hash_path($path) AND
 # Matches a znode and its descendants.
 IN_SUBTREE = f"({IS_PATH} OR parent = $path OR starts_with(parent, rtrim($path, '/') || '/'))"
 
-# The ACL version of a 'created' or 'acl' row, or -1 if it is unknown. The rows of transactions imply theirs.
+# The ACL version of a 'created' or 'acl' row, or -1 if it is unknown. A row from the transaction stream has an ACL but
+# no `aversion`. Its ACL version is then the column `version` for an ACL change, and 0 for a creation.
 ACL_VERSION = "CASE WHEN aversion <> -1 THEN aversion WHEN acl = '' THEN -1 WHEN kind = 'acl' THEN version ELSE 0 END"
 
 # See `Row.access`.
@@ -293,7 +295,11 @@ class ChangeTables:
         self.database.execute(query, [zxid, until_ms])
 
     def correct_watermark(self, now_ms: int) -> None:
-        """Take back a time from a clock that was far ahead, which would date the next gap in the future."""
+        """Move the watermark's time back if it is far ahead of ``now_ms``.
+
+        Such a time comes from a clock that was wrong. The next gap begins at the watermark, and would be dated in the
+        future.
+        """
         if query_int(self.database, "SELECT until_ms FROM watermark") > now_ms + MAX_STEP_MS:
             trusted_ms = query_int(self.database, "SELECT arg_max(time_ms, rowid) FROM progress") or now_ms
             self.database.execute("UPDATE watermark SET until_ms = least(until_ms, ?)", [trusted_ms])
@@ -311,8 +317,10 @@ class ChangeTables:
 def format_until(database: duckdb.DuckDBPyConnection, time_ms: int) -> str:
     """Return a condition for the rows up to a time.
 
-    An observed change that is dated long before the history began comes from a wrong clock. It must not count as
-    earlier than the changes before it, or every earlier time would select the state after it.
+    An observed change that is dated long before the history began comes from a wrong clock. For example, zxid 10 is
+    dated 12:00 today, and zxid 11 is dated 1970. A plain comparison of times would make zxid 11 the last change up to
+    11:00, and so select a state that includes zxid 10. If there is such a row, the condition therefore also ends before
+    the first zxid that is dated after ``time_ms``.
     """
     condition = f"time_ms <= {time_ms:d}"
     misdated = f"""SELECT count(*) FROM changes WHERE zxid > (SELECT zxid FROM pruned)

@@ -52,7 +52,8 @@ SELECT * FROM (
 ) QUALIFY sum(size) OVER (ORDER BY size, zxid, number) - size < {MAX_BACKFILL_BYTES}
 """
 
-# Matches the last write of each existing znode that matches {paths}. The groups hold no names, to save memory.
+# Matches the last write of each existing znode that matches {paths}. To save memory, the query groups by a hash instead
+# of by the path.
 _IS_LAST_WRITE = """kind IN ('created', 'data') AND {paths} AND sort_key(zxid, number) IN (
     SELECT max(sort_key(zxid, number)) FROM changes WHERE kind IN ('created', 'data', 'deleted') AND {paths}
     GROUP BY hash(path_hash, parent, name)
@@ -68,7 +69,8 @@ class ChangeWriter:
 
     Attributes:
         added_bytes: The total size of the rows and values that were added since the store was opened.
-        times_changed: Set by the maintenance thread, which must not call ``invalidate`` itself.
+        times_changed: Set by the maintenance thread after it has corrected the times of rows. That thread must not call
+            ``invalidate`` itself, so the next `append` does.
     """
 
     def __init__(self, tables: ChangeTables, invalidate: Callable[[int], None]) -> None:
@@ -119,7 +121,10 @@ class ChangeWriter:
             )
 
     def count_recorded_values(self, paths: Sequence[str]) -> int:
-        """Count the znodes whose last value was recorded. A large deletion asks about each, so read few columns."""
+        """Count the znodes in ``paths`` whose last value was recorded.
+
+        The dry run of a large deletion asks about every znode, so the query reads as few columns as possible.
+        """
         query = f"""SELECT path(parent, name) FROM changes
             WHERE kind IN ('created', 'data', 'deleted') AND {_match_hashes(paths)}
             GROUP BY parent, name HAVING arg_max(kind <> 'deleted' AND missing = '', sort_key(zxid, number))"""
@@ -127,7 +132,11 @@ class ChangeWriter:
             return len({path for (path,) in self._database.execute(query).fetchall()}.intersection(paths))
 
     def mark_lost_values(self, budget_bytes: float) -> None:
-        """If the file of large values has been lost, leave the smallest current ones to the backfill."""
+        """If the file of large values has been lost, mark the znodes' current large values as missing.
+
+        The smallest values that fit into ``budget_bytes`` become 'pending', so that the backfill fetches them again.
+        The others become 'over-budget'.
+        """
         with translate_errors(), self._tables.rewrite_lock, self._tables.write_transaction():
             has_digests = f"SELECT EXISTS (FROM changes WHERE {HAS_DIGEST})"
             if not self._values.is_empty or not query_int(self._database, has_digests):

@@ -1,7 +1,8 @@
-"""Tell the changes of ephemeral znodes from the others.
+"""Distinguish the changes of ephemeral znodes from the other changes.
 
-Only the row of a creation has the znode's kind. Finding that row for each of millions of changes takes too long, so
-`build_coarse_filter` first discards the paths that were never anything else. `format_exact_filter` decides the rest.
+Only the row of a creation says whether a znode is ephemeral. Finding that row for each of millions of changes takes too
+long, so there are two steps. `build_coarse_filter` cheaply discards the paths at which every recorded znode was
+ephemeral. `format_exact_filter` then looks up the creation for each change that remains.
 """
 
 from __future__ import annotations
@@ -10,14 +11,18 @@ import duckdb
 
 from zkbridge.features.history.change_tables import IN_SUBTREE, bind_path
 
-# Applies to a creation or an archived version. Without the transaction stream, a lock is often gone before it can be
-# read. Nothing of it could be shown or restored.
+# A condition for a 'created' row or an archived version. It also matches a sequential znode that was deleted before
+# Zooscope could read it. Without the transaction stream, that often happens to a lock's znode. Its kind is then
+# unknown, but it has no value that could be shown or restored.
 IS_EPHEMERAL = """(znode_kind = 'ephemeral'
     OR (kind = 'created' AND missing = 'overwritten' AND aversion = -1 AND regexp_matches(name, '[0-9]{10}$')))"""
 
 
 def build_coarse_filter(database: duckdb.DuckDBPyConnection, path: str) -> str:
-    """Return a condition that most changes of a subtree's ephemeral znodes fail. It is valid in this transaction."""
+    """Return a condition that excludes most changes of a subtree's ephemeral znodes, and no other changes.
+
+    The condition refers to temporary tables, so use it in the same transaction.
+    """
     where, values = ("true", {}) if path == "/" else (IN_SUBTREE, bind_path(path))
     # This test is looser than `IS_EPHEMERAL`, because reading the names is what takes time.
     parents = f"""SELECT DISTINCT parent_hash FROM changes

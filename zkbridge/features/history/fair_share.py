@@ -1,13 +1,18 @@
 """Divide the archive's space so that a busy part of the tree displaces only its own versions.
 
-The versions' paths form a tree of patterns, in which siblings with many different names count as one, as in
-``/tables/*/parts/*``. The leaves under a pattern are its *groups*, one for each category of versions. From the root
-down, each branch's share is divided with max-min fairness: small branches keep everything, and the others get equal
-parts of the rest. A group that exceeds its share keeps its newest versions.
+The versions' paths form a tree of patterns. Siblings with many different names count as one branch, as in
+``/tables/*/parts/*``. The versions of one pattern are divided into *groups*, one for each category (see `archive`).
 
-A branch pays once for a value that its versions share. It cannot rely on a sibling to pay, which may drop the value.
+From the root down, each branch's share of the space is divided among its children with max-min fairness: small branches
+keep everything, and the others get equal parts of the rest. For example, if 90 MB are divided among /config with 10 MB,
+/locks with 500 MB and /queue with 900 MB, then /config keeps everything, and the other two get 40 MB each. A group that
+exceeds its share keeps its newest versions.
 
-A flat list of groups would not do: noise can form thousands of small ones, and a configuration is then the largest.
+A large value that several versions share counts once toward each branch that uses it. It must count toward every such
+branch, because any of the others may drop its versions.
+
+Dividing the space equally among all groups, without the tree, would not work. Routine traffic can form thousands of
+small groups. A configuration would then be the largest group, and the first to be cut.
 """
 
 from __future__ import annotations
@@ -16,10 +21,11 @@ import duckdb
 
 MAX_DISTINCT_NAMES = 100
 
-# Deeper levels are not told apart.
+# Only this many segments of a path are used to assign it to a branch.
 MAX_DEPTH = 12
 
-# `undecided` holds the versions under the branches that exceed their shares. A branch is a hash of its pattern.
+# The table `undecided` holds the versions that are neither kept nor dropped yet, because their branch exceeds its
+# share. The column `branch` is a hash of the branch's pattern, and `names` has the hashes of the remaining segments.
 _CREATE_UNDECIDED = f"""
 CREATE OR REPLACE TEMP TABLE undecided AS
 SELECT id, bytes::INTEGER AS bytes, value, value_bytes, end_zxid, category, branch: 0::UBIGINT,
@@ -27,8 +33,14 @@ SELECT id, bytes::INTEGER AS bytes, value, value_bytes, end_zxid, category, bran
 FROM ({{candidates}})
 """
 
-# Siblings also count as one if their parts would be too small for a version, because none would keep anything.
-# With the children in ascending order of size, the equal part of what is left rises until a child does not fit.
+# Divides the shares of one level of the tree among the children.
+#
+# The table `wide` lists the branches whose children count as one. Either they have too many different names, or an
+# equal part would be too small to hold a version, so that no child would keep anything.
+#
+# To find the fair share, the query visits the children from the smallest to the largest, and divides the space that is
+# left by the number of children that are left. That `equal_part` rises as long as the children fit into it, so its
+# maximum is the fair share.
 _DIVIDE_LEVEL = f"""
 CREATE OR REPLACE TEMP TABLE wide AS
 SELECT branch FROM undecided JOIN shares USING (branch) WHERE len(names) > 0 GROUP BY branch, share
@@ -73,8 +85,9 @@ def select(
     """Insert the IDs of the versions to keep into the table ``target``.
 
     Args:
-        candidates: A query for the columns ``id``, ``path``, ``bytes``, ``category`` (a hash) and ``end_zxid``.
-            Versions with the same ``value`` (a hash) share another ``value_bytes``.
+        candidates: A query for the columns ``id``, ``path``, ``bytes``, ``category`` (a hash) and ``end_zxid``. It also
+            needs ``value``, the hash of a large value, and ``value_bytes``, that value's size. The size counts only
+            once for all versions with the same ``value``.
         fill_ratio: The fraction of its share to which a group is cut if it exceeds that share.
     """
     database.execute(_CREATE_UNDECIDED.format(candidates=candidates))

@@ -1,7 +1,8 @@
 """Migrate the change history from format 2, which 1.0.0rc4 to rc6 wrote, to format 3.
 
-Format 2 can hold names and values that Zooscope was never allowed to read, and only its own reader could tell them from
-the others. The migration therefore erases the past of every subtree that was ever unreadable, after copying the files.
+Format 2 can hold names and values that Zooscope was never allowed to read, and only the queries of those releases could
+filter them out. The migration therefore erases the past of every subtree that was ever unreadable, after copying the
+files.
 
 This module must keep working on format 2, so it uses no constants of the current format.
 """
@@ -71,7 +72,9 @@ logger = logging.getLogger(__name__)
 
 
 def keep_copy(database: duckdb.DuckDBPyConnection, directory: Path, version: int) -> None:
-    """Copy the files if `migrate` will erase anything. The copy is marked as set aside, so 1.0.0rc6 only reads it.
+    """Copy the history's files if `migrate` will erase anything.
+
+    The copy is marked as set aside, so that 1.0.0rc6 opens it read-only.
 
     Raises:
         FormatError: The disk has no room for the copy, or ``directory`` is such a copy. Other errors are passed on.
@@ -91,7 +94,8 @@ def keep_copy(database: duckdb.DuckDBPyConnection, directory: Path, version: int
         )
     try:
         _copy_files(database, directory, unfinished)
-        # An existing copy is that of an attempt that failed later, or of an upgrade that was rolled back.
+        # If a copy exists already, it was left by an earlier attempt that failed after copying, or by an upgrade that
+        # was rolled back. The new copy replaces it.
         shutil.rmtree(target, ignore_errors=True)
         files.move(unfinished, target)
     finally:

@@ -273,7 +273,9 @@ class FrameRecorder:
         """Record the topics whose inputs have changed."""
         self._advance_time(int(self._clock()))
         for topic in list(self._topics.values()):
-            if topic.key not in self._topics:  # Its group has vanished. Nobody would drop its value from the cache.
+            # The topic's group has vanished during this loop. Computing the topic would put its value back into the
+            # cache, and nothing would remove it again.
+            if topic.key not in self._topics:
                 continue
             revision = self._values.revision(topic)
             if self._revisions.get(topic.key) == revision:
@@ -295,7 +297,8 @@ class FrameRecorder:
             *self.fixed_keys,
             *(f"{name}?group=" + quote(path, safe="!*'()") for name in self.per_group_topics for path in extra_groups),
         }
-        keys = {key for key in keys if len(key) <= MAX_TOPIC_KEY_LENGTH}  # Browsers cannot request the others either.
+        # Leave out the keys that are too long, because browsers cannot subscribe to those topics either.
+        keys = {key for key in keys if len(key) <= MAX_TOPIC_KEY_LENGTH}
         if keys != self._topics.keys():
             for key in self._topics.keys() - keys:
                 self._values.discard_unused(self._topics.pop(key))

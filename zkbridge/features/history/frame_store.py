@@ -45,7 +45,9 @@ SELECT sum(
 ) FROM segments WHERE begin < :until AND until > :since
 """
 
-# A segment expires by its own time. One that is dated in the future expires with the segments on both sides of it.
+# Deletes the closed segments that ended before the cutoff. A segment that a wrong clock has dated in the future would
+# never expire that way, so a segment is also deleted if it was recorded before an expired one. That rule stops at the
+# first segment that has a plausible time and has not expired.
 _DELETE_EXPIRED = """
 DELETE FROM segments WHERE body IS NOT NULL AND number IN (
     SELECT number FROM segments WHERE max(begin, until) < :cutoff OR number < (
@@ -93,7 +95,8 @@ class FrameStore:
         previous_segment = self._open_segment
         try:
             if is_almost_full(self._config.directory):
-                # The recorder keeps retrying, which keeps the earlier segments expiring.
+                # Nothing new is stored, but retention still runs. The recorder keeps retrying, so the earlier segments
+                # keep expiring while the disk is full.
                 with self._transaction() as database:
                     self._close_segments(database, None)
                 if chunks:

@@ -1,8 +1,12 @@
-"""An index of when paths existed, so that the cost of a query follows the tree, and not every name ever recorded.
+"""An index of the zxids between which each path existed.
+
+A history can contain millions of paths that no longer exist, such as the znodes of locks. With this index, the cost of
+a query depends on the size of the tree at the requested zxid, and not on the number of paths ever recorded.
 
 The table ``lifetimes`` covers the rows in ``sorted``. It may overstate a lifetime, but never understates one. Queries
-use it to discard most paths by their hash, and decide about the others from their rows. Short-lived znodes, such as
-locks, need no entry, because their rows are close to any zxid at which they existed.
+use it to discard most paths by their hash, and then check the rows of the remaining paths. A znode that lived for at
+most `MAX_UNINDEXED_ZXIDS` transactions needs no entry. If it existed at a zxid, it was created shortly before that
+zxid, and `select_existing` also includes the paths of all rows in that range.
 """
 
 from __future__ import annotations
@@ -13,7 +17,8 @@ MAX_UNINDEXED_ZXIDS = 10_000
 
 BUILD_BATCH_ROWS = 200_000
 
-# Rows can arrive out of order, so a deletion ends a lifetime only if it follows `last_key`.
+# Adds a batch of rows to the index. Rows can arrive out of order, so a deletion ends a lifetime only if it sorts after
+# `last_key`, which is the sort key of the path's last indexed row.
 _MERGE = """
 MERGE INTO lifetimes USING (
     SELECT path_hash, digest: md5_number(path(parent, name)), first_zxid: min(zxid),
@@ -54,7 +59,10 @@ def select_existing(first_zxid: int, last_zxid: int | None = None) -> str:
 
 
 def select_existing_at(database: duckdb.DuckDBPyConnection, time_ms: int) -> str:
-    """Like `select_existing`, for the tree that the rows up to a time describe. Times need not follow zxids."""
+    """Like `select_existing`, but for a time instead of a zxid.
+
+    A later zxid can have an earlier time, so one time can correspond to a range of zxids.
+    """
     query = """SELECT (SELECT coalesce(max(zxid), 0) FROM changes WHERE time_ms <= $at),
         (SELECT min(zxid) FROM changes WHERE time_ms > $at AND kind = 'deleted')"""
     ((last_zxid, next_zxid),) = database.execute(query, {"at": time_ms}).fetchall()

@@ -10,20 +10,24 @@ from zkbridge.storage.expiry import MAX_STEP_MS
 
 
 def correct_times(tables: ChangeTables, database: duckdb.DuckDBPyConnection, now_ms: int) -> bool:
-    """Move the misdated changes since the last row of ``progress`` between their neighbors. Return whether any moved.
+    """Give each recently misdated change a time between the times of its neighbors. Return whether there were any.
 
-    A change is misdated if it is more than `MAX_STEP_MS` in the future, or that much older than an earlier change.
-    Its new time is an estimate, so the period between the neighbors is recorded as a gap.
+    Only the changes after the last row of the table ``progress`` are checked. A change is misdated if it is more than
+    `MAX_STEP_MS` in the future, or that much older than an earlier change. Its new time is an estimate, so the period
+    between the neighbors is recorded as a gap.
     """
     if not query_int(database, "SELECT zxid FROM watermark"):
         return False  # Nothing was recorded live. The times in a data directory's logs must stay as they are.
     ((zxid, trusted_ms),) = database.execute("SELECT max(zxid), max(time_ms) FROM progress").fetchall()
-    if trusted_ms is None or now_ms < trusted_ms:  # A clock that is behind would take correct times for future ones.
+    # If the clock is behind now, correct times would seem to be in the future, so nothing can be judged.
+    if trusted_ms is None or now_ms < trusted_ms:
         return False
     previous_ms = query_int(database, f"SELECT min(time_ms) FROM changes WHERE zxid = {zxid:d} AND kind <> 'gap'")
     floor_ms = min(trusted_ms, max(previous_ms, query_int(database, SELECT_HISTORY_START)))
     is_new = f"zxid > {max(zxid, query_int(database, 'FROM pruned')):d} AND kind <> 'gap' AND time_ms > 0"
-    if not zxid:  # The baseline is rightly older than the history.
+    # The rows of the baseline have each znode's real ctime and mtime, which can be long before the history began. They
+    # are not misdated.
+    if not zxid:
         is_new += f" AND (number < {MIN_RECONCILED_NUMBER} OR time_ms > {now_ms:d})"
     is_misdated = f"{is_new} AND time_ms NOT BETWEEN {floor_ms - MAX_STEP_MS:d} AND {now_ms + MAX_STEP_MS:d}"
     query = f"SELECT min(zxid), max(zxid), arg_max(time_ms, zxid) FROM changes WHERE {is_misdated}"
@@ -34,7 +38,8 @@ def correct_times(tables: ChangeTables, database: duckdb.DuckDBPyConnection, now
         least({now_ms:d}, min(time_ms) FILTER (zxid > {last_zxid:d})) FROM changes WHERE {is_new}"""
     ((since_ms, until_ms),) = database.execute(query).fetchall()
     until_ms = max(since_ms, until_ms)
-    # The intervals are kept, because they tell one recursive delete from the next.
+    # All misdated changes are shifted by the same amount, as far as they fit between the neighbors. That preserves the
+    # pauses between them, which separate one recursive delete from the next.
     estimate = f"least({until_ms:d}, greatest({since_ms:d}, time_ms + {until_ms - last_ms:d}))"
     with tables.rewrite_lock, transaction(database):
         for table in ("sorted", "recent"):

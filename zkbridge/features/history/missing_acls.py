@@ -19,15 +19,18 @@ MAX_UNFILTERED_ROWS = 100_000
 
 _REPLACES_ACL = "kind IN ('created', 'acl', 'deleted')"
 
-# A masked digest with a reported ACL version was hidden by a server. The ACL behind a loss of access cannot be read,
-# and there can be very many such rows.
+# Matches a row that lacks its ACL, or has it only with masked password digests. If such a row has an `aversion`, a
+# server has already been asked and has hidden the digests, so the row matches only with $include_hidden.
+#
+# An ACL change that made a znode unreadable never matches. That ACL cannot be read, and there can be very many such
+# rows.
 _LACKS_ACL = f"""kind <> 'deleted' AND znode_kind <> 'ephemeral'
     AND (kind <> 'acl' OR is_exact OR readable IS NOT false)
     AND (acl = '' OR (($include_hidden OR aversion = -1) AND contains(acl, '{HIDDEN_DIGEST_JSON}')))"""
 
 _COLUMNS = f"path(parent, name), zxid, number, {ACL_VERSION}"
 
-# The groups hold no names, because there can be millions of them.
+# To save memory, the query groups by a hash instead of by the path, because there can be millions of paths.
 _SELECT_PAGE = f"""
 WITH missing AS MATERIALIZED (
     SELECT max(sort_key(zxid, number)) AS key FROM changes WHERE {_REPLACES_ACL} AND {{where}}

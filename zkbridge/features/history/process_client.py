@@ -54,7 +54,8 @@ class ProcessClient:
         # One (future, size of the rows in bytes) pair for each request that is waiting for a response.
         self._in_flight: deque[tuple[asyncio.Future[messages.Response | None], int]] = deque()
         self._in_flight_slow: deque[tuple[asyncio.Future[messages.Response | None], int]] = deque()
-        # The `time.monotonic` of the last response, or of the first request after that.
+        # Since when the process has been silent, by `time.monotonic`: the time of its last response or, if it had
+        # nothing to do after that, of the next request.
         self._waiting_since = 0.0
         self.in_flight_bytes = 0
         self.error: ErrorInfo | None = None

@@ -70,7 +70,8 @@ def _erase(database: duckdb.DuckDBPyConnection, path: str, *, is_hidden: bool) -
         database.execute(
             f"UPDATE {table} SET author = '' WHERE author <> '' AND session IN ({_EPHEMERAL_OWNERS})", params
         )
-    # The ephemeral znodes that gave an archived author its name may be long gone, so all of those names are erased.
+    # An author's name is derived from its session's ephemeral znodes. For an archived change, the rows of those znodes
+    # may have been removed long ago, so there is no way to check them. All archived authors are erased.
     database.execute("UPDATE archive SET author = '', end_author = ''")
     if is_hidden:
         database.execute(f"DELETE FROM lifetimes WHERE digest IN ({_PATH_DIGESTS})", {"path": path})

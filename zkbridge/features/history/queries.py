@@ -82,7 +82,7 @@ class CheckedValues:
 
 
 class ValueAccess:
-    """The one check of recorded values against the current ACLs.
+    """Decide which recorded values a response may contain. Every command that returns past values must use this.
 
     Args:
         recheck: Rereads znodes to find out whether Zooscope can still read them. Returns False if the znodes cannot be
@@ -274,7 +274,8 @@ class HistoryCommands:
         is_ttl_unknown = znode.kind == "ttl" and not znode.ttl_ms
         missing_reason = values.get_missing_reason(znode.location, znode.missing)
         is_withheld = bool(missing_reason) or len(data or b"") > MAX_DATA_BYTES
-        # The recorded ACL of restricted data predates the one that made it unreadable.
+        # For restricted data, report the ACL as unknown. The recorded ACL is older than the ACL that made the znode
+        # unreadable, so restoring it could publish the data.
         is_acl_known = znode.acl and znode.location not in values.restricted
         acl = msgspec.json.decode(znode.acl, type=list[AclEntry]) if is_acl_known else list(UNKNOWN_ACL)
         return SubtreeEntry(

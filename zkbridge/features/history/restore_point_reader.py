@@ -32,10 +32,14 @@ from zkbridge.model.observations import format_hex
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.history import SHORT_LIFETIME_MS
 
-# A heartbeat or a queue would join all bursts into one. Writes to a znode are routine if there are this many in a
-# period. A parent's sequential children are one *family*, and its other children are another. Deletions of a family's
-# short-lived znodes and creations of sequential ones are routine if they fall into this many different seconds. Other
-# creations are routine in such a family, and in one that grows in this many different minutes.
+# *Routine* changes, such as a heartbeat's writes or a queue's items, are left out of the bursts. They never pause, so
+# they would join all bursts into one. A parent's sequential children are one *family*, and its other children are
+# another. Changes are routine during a period of `ROUTINE_PERIOD_MS`, and in the periods before and after it, if:
+# - a znode is written `ROUTINE_COUNT` times in that period, or
+# - a family's short-lived znodes are deleted, or its sequential znodes are created, in that many different seconds, or
+# - a family's non-sequential znodes are created in that many different minutes.
+# The first rule covers that znode's writes. The other two cover the family's creations, and its deletions of
+# short-lived znodes.
 ROUTINE_COUNT = 10
 ROUTINE_PERIOD_MS = 600_000
 
@@ -45,7 +49,8 @@ MAX_RESULT_PATH_CHARACTERS = 20_000_000
 _KEY = "sort_key(zxid, number)"
 _END_KEY = "sort_key(end_zxid, end_number)"
 
-# Like `zkbridge.protocol.znodes.get_sequence_number`, this does not match a timestamp of 13 digits.
+# Matches a name that ends in a sequence number. Like `zkbridge.protocol.znodes.get_sequence_number`, it does not match
+# a name that ends in a timestamp of 13 digits.
 _IS_SEQUENTIAL = """(regexp_matches(name, '[0-9]{10}$')
     AND NOT regexp_matches(name, '(^|[^0-9])1[5-9][0-9]{11}$'))"""
 _FAMILY = f"hash(parent_hash, {_IS_SEQUENTIAL})"
@@ -64,7 +69,8 @@ subtree AS NOT MATERIALIZED (
         AND end_access = ''
 )"""
 
-# As common tables, the deletions and versions of a full default history took 1.4 GB of temporary files.
+# `deletions` and `versions` are temporary tables. When they were common table expressions, a full history of the
+# default size needed 1.4 GB of temporary files.
 _CREATE_DELETIONS = f"""
 CREATE OR REPLACE TEMP TABLE deletions AS WITH {_COMMON_TABLES}
 SELECT {{columns}}
@@ -83,9 +89,11 @@ SELECT deletions.id, key, created_key, written, digest, missing FROM deletions A
 UNION ALL SELECT id, key, created_key, written, md5_number(data), missing FROM archived WHERE is_deleted
 """
 
-# `source` is the znode or family whose changes may be routine. The baseline's rows are not changes. The archive's
-# creations are left out, because a restore from there cannot delete. So is the ACL change that
-# unlocks a znode, because the state just before it is unknown.
+# Selects the changes that a restore can undo, newest first. `source` identifies the znode or the family whose changes
+# may be routine. Three kinds of rows are left out:
+# - The rows of the baseline, because they are not changes.
+# - Creations in the archive, because a restore from the archive cannot delete znodes.
+# - An ACL change that makes a znode readable again, because the state just before it is unknown.
 _SELECT_UNDOABLE = f"""
 WITH {_COMMON_TABLES}, removals AS NOT MATERIALIZED (
     SELECT key, time_ms, source: if(time_ms - created_ms < {SHORT_LIFETIME_MS}, family, NULL) FROM (
@@ -131,7 +139,8 @@ UNION ALL SELECT path(parent, name), key, end_ms, if(is_deleted, 'deleted', 'dat
 FROM archived WHERE key IN (FROM selected) ORDER BY key DESC
 """
 
-# Pairs each deleted value with the one that the recursive delete from $first on removed at the same path.
+# Selects the deleted values that undoing the recursive delete at $first would not bring back (`lost`). Each is paired
+# with the value that the restore would bring back at the same path instead (`kept`), if the two are equal.
 _SELECT_DELETED_VALUES = f"""
 WITH {_COMMON_TABLES}, pairs AS (
     SELECT lost.key, written: coalesce(lost.written, lost.key),
@@ -155,7 +164,11 @@ _KNOWN_CHANGES = """(
 
 
 def find_archived_position(database: duckdb.DuckDBPyConnection, path: Path, at_ms: int) -> Position | None:
-    """Return the position that the same versions enclose as this time, or None if the time is not in the archive."""
+    """Return a position at which the subtree was as it was at ``at_ms``, or None if that time is after the horizon.
+
+    The position is just before the subtree's first known change after that time. The result is also None if retention
+    has not removed any rows yet.
+    """
     horizon_zxid = query_int(database, "FROM pruned")
     if not horizon_zxid or at_ms > query_int(database, SELECT_HISTORY_START):
         return None
@@ -171,7 +184,9 @@ def date_change(database: duckdb.DuckDBPyConnection, position: Position) -> tupl
     query = f"""FROM {changes} WHERE zxid >= {position[0]:d} AND {_KEY} >= {to_key(position):d}
         ORDER BY zxid, number, time_ms LIMIT 1"""
     for zxid, number, time_ms, since_ms in database.execute(query).fetchall():
-        if since_ms:  # The change has no time of its own, so the state before it is that at the start of the gap.
+        # The change happened at an unknown time during a gap. The last known state before it is the state at the start
+        # of that gap, so return that time.
+        if since_ms:
             return since_ms, [(since_ms, time_ms)]
         query = f"""SELECT since_ms, time_ms FROM changes WHERE {IS_GAP} AND zxid < {zxid:d}
             ORDER BY zxid DESC, time_ms DESC LIMIT 1"""

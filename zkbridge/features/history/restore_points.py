@@ -40,7 +40,7 @@ from zkbridge.storage.config import DAY_MS
 
 MAX_BURST_PAUSE_MS = 10_000
 
-# How far before a moment the start of its burst is sought.
+# To find the start of the burst that precedes a restore point, the search goes back at most this far.
 BURST_SEARCH_MS = 3_600_000
 
 BURSTS_PER_PAGE = 20
@@ -49,8 +49,9 @@ MAX_BURST_NAME_CHARACTERS = 200
 
 MAX_FREQUENT_PATH_CHARACTERS = 200_000
 
-# Every dry run looks for frequent changes, so it reads only the end of the history. The changes shortly before the
-# restore point count too, because a heartbeat may have been written only a few times since.
+# Every dry run looks for znodes that change frequently, so the search covers at most the last `FREQUENT_SEARCH_MS` of
+# the history. It starts up to `FREQUENT_LEAD_MS` before the restore point, because a heartbeat may have been written
+# too few times since that point to be recognized.
 FREQUENT_SEARCH_MS = 3_600_000
 FREQUENT_LEAD_MS = 1_200_000
 
@@ -83,7 +84,8 @@ class RestorePointCommands:
         if not cursor and (restore_point := await self._find_clean_deletion(path)):
             return FoundRestorePoint(restore_point)
         page: list[Burst] = []
-        # Each page begins at the newest change, because what is routine depends on the later changes too.
+        # Every page is computed from the newest change backward, and the bursts of earlier pages are skipped. Starting
+        # at the cursor would give different bursts, because whether a change is routine also depends on later changes.
         async with aclosing(self._iterate_bursts(ReadUndoable(path), warnings)) as bursts:
             async for changes in bursts:
                 if cursor and changes[-1].position >= cursor:
@@ -110,7 +112,9 @@ class RestorePointCommands:
         after = (zxid, number - 1) if number else (zxid - 1, GAP_NUMBER)
         undone = await self._history.read(ReadChanges(path, recursive=True, after=after, limit=1, include_data=False))
         first = undone.rows[0] if undone.rows else None
-        # Outside a gap, such a row is from the first recording. The state before it is unknown, so nothing is newer.
+        # ``first`` is the first change that the restore undoes. If it is a reconciled row but not from a gap, it
+        # belongs to the baseline. The tree before the baseline is unknown, so no znode may be deleted as newer than the
+        # restore point. An empty `first_zxid` ensures that.
         if first and at_ms is None and not past.gaps and MIN_RECONCILED_NUMBER <= first.number < MIN_LATE_NUMBER:
             first = None
         restore_point = RestorePoint(
@@ -134,7 +138,10 @@ class RestorePointCommands:
         return FrequentChanges(written, siblings)
 
     async def _recheck(self, root: Path) -> bool:
-        """Catch up with the top of the subtree, because no watch reports an ACL change. Return whether that was all."""
+        """Reread the top of the subtree, because no watch reports an ACL change.
+
+        Return whether the whole subtree was reread. At most `MAX_RECHECKED_ZNODES` znodes are, level by level.
+        """
         paths = [] if self._access.hidden.hides(root) else [root]
         for path in paths:
             names = islice(self._tree.children(path), MAX_RECHECKED_ZNODES - len(paths))
@@ -145,7 +152,11 @@ class RestorePointCommands:
         return len(paths) < MAX_RECHECKED_ZNODES
 
     async def _find_clean_deletion(self, path: Path) -> RestorePoint | None:
-        """Return the moment before the deletion of ``path``, unless the user could mean another one."""
+        """Return the restore point just before the last deletion of ``path``, if that is clearly what the user wants.
+
+        Return None if ``path`` exists, if the deletion happened during a gap, or if that restore would not bring back
+        every value that was deleted under ``path`` from one day earlier on. The user must then choose a burst.
+        """
         query = ReadChanges(path, kind="deleted", latest=True, limit=1, include_data=False, include_archive=True)
         rows = (await self._history.read(query)).rows
         if not rows or path in self._tree or self._access.hidden.hides(path):
@@ -158,7 +169,10 @@ class RestorePointCommands:
         return RestorePoint(format_change_id(rows[0]), past.time_ms)
 
     async def _are_deleted_values_equal(self, query: messages.ReadDeletedValues) -> bool:
-        """Return whether each znode would get an equal value. Restricted values never count as equal."""
+        """Return whether the restore would bring back an equal value for each deleted value that ``query`` finds.
+
+        Restricted values never count as equal, because the answer would reveal something about them.
+        """
         result = await self._history.read_deleted_values(query)
         if result.is_truncated or not all(value.equal_write for value in result.values):
             return False
@@ -166,7 +180,7 @@ class RestorePointCommands:
         return not await self._access.find_restricted(writes)
 
     async def _iterate_bursts(self, query: ReadUndoable, warnings: set[str]) -> AsyncGenerator[list[UndoableChange]]:
-        """Yield the bursts whose start is known, newest first. Add what is left out to ``warnings``."""
+        """Yield the bursts whose start is known, newest first. Add to ``warnings`` if changes are left out."""
         run: list[UndoableChange] = []
         result = await self._history.read_undoable(query)
         for change in result.changes:
@@ -205,8 +219,10 @@ class RestorePointCommands:
     async def _find_transaction_start(self, path: Path, change: UndoableChange) -> str:
         """Return the ID of the subtree's first change that is known to be in the same transaction as ``change``.
 
-        A move creates its copy before it deletes anything. An earlier row whose zxid is only an upper bound may belong
-        to another transaction, and ZooKeeper changes an ACL only in a transaction of its own.
+        A restore must undo whole transactions. For example, a move creates its copy and then deletes the original in
+        one transaction. An earlier row with the same zxid counts only if that zxid is exact, because a row with an
+        estimated zxid may belong to another transaction. An ACL change needs no search, because ZooKeeper makes it in a
+        transaction of its own.
         """
         query = ReadChanges(
             path,
@@ -219,7 +235,9 @@ class RestorePointCommands:
         for row in (await self._history.read(query)).rows if change.kind != "acl" else ():
             if row.is_exact:
                 return format_change_id(row)
-        if change.archived_write:  # The archive may lack the row of the change, without which a full ID is rejected.
+        # The archive may have this change only as the end of a version, without a row of its own. `find_before` would
+        # then reject a full ID, so return only the position.
+        if change.archived_write:
             return format_position(*change.position)
         row = Row(*change.position, change.time_ms, change.kind, parent_of(change.path), name_of(change.path))
         return format_change_id(row)
@@ -228,8 +246,9 @@ class RestorePointCommands:
 def _split_run(run: Iterable[UndoableChange], root: Path) -> list[list[UndoableChange]]:
     """Divide changes without a long pause into bursts. The changes and the bursts are oldest first.
 
-    A creation joins the burst before it, but does not keep that burst open for other changes. If /a is created and then
-    overwritten, there are thus two bursts, and the state between them has the first value of /a.
+    A creation is added to the current burst. Any other change starts a new burst, unless it comes within
+    `MAX_BURST_PAUSE_MS` of the last change that was not a creation. If /a is created and then overwritten, there are
+    thus two bursts, and a user can restore the state between them, which has the first value of /a.
     """
     bursts: list[list[UndoableChange]] = [[]]
     open_until_ms = 0
@@ -239,7 +258,7 @@ def _split_run(run: Iterable[UndoableChange], root: Path) -> list[list[UndoableC
                 bursts.append(_pop_transaction(bursts[-1], change))
             open_until_ms = change.time_ms + MAX_BURST_PAUSE_MS
         bursts[-1].append(change)
-    # Before the creation of the root, there is nothing to restore.
+    # Drop a burst that begins with the creation of the root, because before it there is nothing to restore.
     return [burst for burst in bursts if burst and (burst[0].kind, burst[0].path) != ("created", root)]
 
 

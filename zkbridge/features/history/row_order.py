@@ -7,8 +7,9 @@ batch. Each of those events lowers the estimate to its own zxid, which is still 
     zxid 10: /a is deleted. Before ZooKeeper 3.9, the event has no zxid, and the next reply has the zxid 12.
     zxid 11: /a is created again, which the next batch reads exactly. The deletion's estimate is lowered to 11.
 
-A correction (see `zkbridge.features.history.head`) may have happened after the queued events, so only the end of its
-znode lowers its estimate.
+A correction (see `zkbridge.features.history.head`) describes a change that may have happened after the queued events,
+so those events do not lower its estimate. Only a later creation or deletion at the same path does, or a deletion of the
+parent.
 """
 
 from __future__ import annotations
@@ -32,7 +33,8 @@ def lower_estimates(rows: Sequence[Row], corrections: Collection[int]) -> list[R
     """
     result = list(rows)
     next_event = _UNBOUNDED
-    # By parent and name, the position of the next creation or deletion, and by path that of the next deletion.
+    # The loop runs backward. `next_end` maps a znode's parent and name to the position of its next creation or
+    # deletion. `next_deletion` maps a path to the position of its next deletion.
     next_end: dict[tuple[str, str], Position] = {}
     next_deletion: dict[str, Position] = {}
     for index in reversed(range(len(result))):
@@ -45,7 +47,9 @@ def lower_estimates(rows: Sequence[Row], corrections: Collection[int]) -> list[R
                 next_end.get((row.parent, row.name), _UNBOUNDED),
                 next_deletion.get(row.parent, _UNBOUNDED) if is_correction else next_event,
             )
-            # The numbers break ties. Those of a transaction's rows start at 0, so stay before that whole transaction.
+            # Rows with the same zxid are sorted by their numbers. If the later row has a lower number, this row would
+            # sort after it, so use the preceding zxid instead. That happens with the rows of a transaction, whose
+            # numbers start at 0.
             position = zxid - 1 if number < row.number else zxid, row.number
             if position[0] != row.zxid:
                 result[index] = replace(row, zxid=position[0])

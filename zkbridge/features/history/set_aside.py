@@ -34,7 +34,8 @@ def set_aside(store: ChangeStore, setup: Setup) -> None:
         files.sync_directory(target.parent)
         files.write_file(target / SET_ASIDE_FILE, _encode_filter(setup))
         store.close()
-        # The values go last. After a crash, a store refuses to open without their rows, instead of deleting them.
+        # The file of large values is moved last. If the process crashes in between, the store finds values without
+        # rows. It then refuses to open, instead of deleting those values.
         for name in (CHANGES_FILE, f"{CHANGES_FILE}.wal", VALUES_FILE):
             if (directory / name).exists():
                 files.move(directory / name, target / name)
@@ -48,7 +49,8 @@ def purge_set_aside(setup: Setup) -> None:
     """Apply changed hidden and redacted paths to the histories that were set aside, or raise `StorageError`."""
     for marker in sorted(Path(setup.directory, SET_ASIDE_DIRECTORY).glob(f"*/{SET_ASIDE_FILE}")):
         try:
-            # Otherwise leave the files alone, because another bridge may be showing them.
+            # The marker file lists the hidden and redacted paths that were last applied. If they are unchanged, do not
+            # open the store, because another bridge may be showing it.
             if marker.read_bytes() != _encode_filter(setup):
                 store = ChangeStore(marker.parent, setup.max_bytes, setup.retention_days)
                 store.open(setup.hidden, setup.redacted)

@@ -75,7 +75,8 @@ class UsageCommands:
         self._cache: dict[int, tuple[float, Usage]] = {}
 
     def register(self, dispatcher: Dispatcher) -> None:
-        # A canceled request must still fill the cache, which is what limits the cost of this command.
+        # Finish the computation even if the request is canceled, so that its result is cached. Otherwise repeated
+        # canceled requests could keep the history busy.
         dispatcher.register(calls.USAGE_READ, lambda request: asyncio.shield(self.read(request)))
 
     async def read(self, request: ReadUsage) -> Usage:
