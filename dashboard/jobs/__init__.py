@@ -7,6 +7,7 @@ current state of the znodes.
 
 A job that writes applies the plan of a dry run. See `operation`, `plan` and `applier`.
 
-The jobs are implemented in `delete`, `filtered_delete`, `transfer`, `upload`, `move`, `acls` and `compare`. `sources`
-reads their input. The file formats are implemented in `export_format`, `other_formats` and `zip_format`.
+A *transfer* is any job that writes the znodes of a source to a destination: a copy, move, import, upload or restore.
+The jobs are implemented in `delete`, `filtered_delete`, `transfer`, `restore`, `upload`, `move`, `acls` and `compare`.
+`sources` reads their input. The file formats are implemented in `export_format`, `other_formats` and `zip_format`.
 """

@@ -141,7 +141,7 @@ class AclChange(SubtreeOperation):
 
 
 def _format_warnings(admin_access_counts: Counter[AdminAccess], unlisted_count: int) -> str:
-    """Describe the znodes that are skipped, and those whose ACL Zooscope may be unable to change again."""
+    """Describe the znodes that are skipped, and the znodes whose ACL Zooscope may be unable to change again."""
     message = ""
     if unlisted_count:
         message += f" This omits {format_znodes(unlisted_count)} that Zooscope cannot list."

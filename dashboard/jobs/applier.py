@@ -1,7 +1,8 @@
-"""Compare znodes with a plan, and write only those that have not changed.
+"""Compare znodes with a plan, and write only the znodes that have not changed since the dry run.
 
-ZooKeeper's conditional writes compare a single version. They miss a changed ACL, and a znode that was re-created. Each
-batch is therefore preceded by a read of its znodes. docs/operations/data-safety.md describes the race that remains.
+ZooKeeper's conditional writes compare a single version. They do not notice a changed ACL, or a znode that was deleted
+and created again with the same version. Each batch is therefore preceded by a read of its znodes.
+docs/operations/data-safety.md describes the race that remains.
 """
 
 from __future__ import annotations
@@ -57,7 +58,10 @@ class Side(NamedTuple):
 
 
 class Write(msgspec.Struct, frozen=True, gc=False):
-    """An operation for ``step``. Once it is applied, the znode is reported with ``status``, unless that is ""."""
+    """An operation that carries out ``step``.
+
+    Once the operation is applied, the report lists the znode with ``status``. If that is "", the znode is not reported.
+    """
 
     op: Operation
     step: Step
@@ -89,8 +93,8 @@ class Applier:
         on_progress: Called after each batch.
 
     Attributes:
-        last_zxid: That of the latest write, or 0.
-        conflict_hint: What to do after a conflict.
+        last_zxid: The zxid of the latest write, or 0.
+        conflict_hint: The advice that the user gets after a conflict.
         temporary_acls: The znodes that may have a temporary ACL entry (see `Operation.temporary_perms`). Each path
             maps to the write that added the entry, and to an upper bound for the znode's czxid.
     """
@@ -108,12 +112,13 @@ class Applier:
         self._on_progress = on_progress
         self._first_conflict = ""
         self._reported: set[tuple[bool, int]] = set()
-        # One flag for each group number. A set would take 60 times as much memory.
+        # One byte for each group number, which is 1 if that group is skipped. A set would take 60 times as much memory.
         self._skipped_groups = bytearray()
 
     def add_conflict(self, side: Side, path: str, change: Change, group: int | None = None) -> None:
         """Report a znode that has changed, and skip the remaining steps of ``group``."""
-        # A re-created znode is found twice: by its own step, and as a new child of its parent.
+        # Report each path only once. A re-created znode is found twice: by its own step, and as a new child of its
+        # parent.
         key = (side.is_source, hash(path))
         if key not in self._reported:
             self._report.add("conflict", path, [change], is_source=side.is_source)
@@ -150,7 +155,8 @@ class Applier:
         async for items, _ in side.client.iterate_pages(parent, data=False, acl=False, depth=1):
             self._context.raise_if_canceled()
             for child in items:
-                # The czxid of a znode that has never been readable is unknown.
+                # A child is unexpected if it was created after the parent's planned pzxid. If the child has never been
+                # readable, its czxid is unknown, so it counts as unexpected too.
                 if child.path and (child.czxid > pzxid or not child.czxid):
                     path = relative_path(join_path(parent, child.path), side.root)
                     self.add_conflict(side, path, "created", step.group)
@@ -171,7 +177,8 @@ class Applier:
 
         Args:
             copies: The destination of a move. The transaction that deletes a znode also checks its copy there.
-            before_batch: Can add conflicts, which skip groups of the batch.
+            before_batch: Called before each batch is sent. It can call `add_conflict` to have some of the batch's
+                groups skipped.
         """
 
         async def send(writes: Sequence[Write]) -> None:
@@ -205,7 +212,9 @@ class Applier:
         if is_atomic and rejected and rejected[0][1].code == "too-large":
             if writes[0].op.action != "check":
                 rejected = await self.send(writes, atomic=False)
-            elif half := len(writes) // 4 * 2:  # Each check must stay with the delete that follows it.
+            # A move's writes are pairs: a check of the copy, and then the delete of the original. Split the batch at an
+            # even index, so that each pair stays in one transaction.
+            elif half := len(writes) // 4 * 2:
                 await self.write(writes[:half])
                 await self.write(writes[half:])
                 return
@@ -219,7 +228,8 @@ class Applier:
             ResultLostError: The result of the batch is unknown.
         """
         while writes := await self._select_unchanged(writes):
-            # A znode that already has its new ACL gets its data too, because that ACL may forbid a second attempt.
+            # Do not cancel if every znode in the batch already has its new ACL. Each must get its data too, because its
+            # new ACL may not allow Zooscope to write the data in a later job.
             if any(write.op.path not in self.temporary_acls for write in writes):
                 self._context.raise_if_canceled()
             result = await self._context.client.apply([write.op for write in writes], atomic=atomic)
@@ -240,7 +250,11 @@ class Applier:
         return []
 
     async def finish_protected(self, writes: Sequence[Write]) -> None:
-        """After a failure, write to the unchanged znodes that have their new ACL, because it may forbid a retry."""
+        """After a failure, still write the data of the znodes that already have their new ACL.
+
+        That ACL may not allow Zooscope to write the data in a later job. A znode that has changed since the dry run is
+        left alone.
+        """
         client = self._context.client
         writes = [write for write in writes if write.op.path in self.temporary_acls]
         pairs = zip(writes, await client.read_revisions([write.op.path for write in writes]), strict=True)
@@ -257,7 +271,8 @@ class Applier:
                 self.add_conflict(write.side, write.step.path, "recreated")
             elif current is not None:
                 writes.append(write)
-        # A creation has the version -1, and results in the ACL version 0.
+        # Each ACL change expects the ACL version that the earlier write has left, which is one more than that write
+        # expected. This also holds for a creation, whose `version` is -1 and which leaves the ACL version 0.
         ops = [Operation("acl", write.op.path, acl=write.op.acl, version=write.op.version + 1) for write in writes]
         result = await client.apply(ops, atomic=False) if ops else BatchResult(0)
         if result.lost:
@@ -288,7 +303,8 @@ class Applier:
                 message = "The parent of the chroot does not exist, and Zooscope writes nothing outside its chroot."
                 raise JobFailedError(ErrorInfo("no-znode", message, "Create it with zkCli.sh, and try again."))
             change = "parent-deleted"
-        # Another client has done what the plan was going to do. A move, however, would bring that znode back.
+        # If another client has deleted a znode that the plan was going to delete, that is not a conflict. For the
+        # source of a move it is, because the copy would bring the deleted znode back.
         if change == "deleted" and write.op.action == "delete" and not write.side.is_source:
             return
         self.add_conflict(write.side, write.step.path, change, write.step.group)
@@ -315,7 +331,7 @@ def build_delete(side: Side, step: Step) -> Write:
 
 
 def is_full(queued_count: int, size_bytes: int) -> bool:
-    """Return whether a batch has no room for one more operation, with which it would have ``size_bytes``."""
+    """Return whether a batch has no room for one more operation. ``size_bytes`` includes that operation."""
     return queued_count >= MAX_BATCH_OPERATIONS or size_bytes > MAX_BATCH_BYTES
 
 

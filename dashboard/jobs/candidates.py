@@ -52,7 +52,10 @@ def open_spool() -> IO[bytes]:
 
 
 class Candidate:
-    """A znode and its descendants. Add them all, in traversal order, before using ``spool`` for another candidate."""
+    """A subtree that a plan either deletes or keeps as a whole.
+
+    Add all of its znodes, in traversal order, before using the same ``spool`` for another candidate.
+    """
 
     def __init__(self, root: ZnodeItem, spool: IO[bytes]) -> None:
         self.path = root.path
@@ -64,7 +67,7 @@ class Candidate:
         self._has_unreadable = False
         self._spool = spool
         self._offset: int | None = None  # Most candidates have no descendants, and never use the spool.
-        # The last znode and its ancestors. The others are in the spool, children first.
+        # The most recently added znode and its ancestors. All other znodes are in the spool, children first.
         self._branch: list[tuple[str, Revision]] = []
         self.add(root)
 

@@ -80,7 +80,7 @@ class BridgeClient:
 
     @property
     def unchecked(self) -> BridgeClient:
-        """See `AuthorizedHub.unchecked`."""
+        """A client that does not check the user's permissions, for cleaning up. See `AuthorizedHub.unchecked`."""
         return BridgeClient(self._hub.unchecked)
 
     async def read_zxid(self, path: str) -> str:
@@ -129,7 +129,8 @@ class BridgeClient:
         try:
             return (await self._hub.call(calls.HISTORY_ACLS, RecordAcls(list(paths), may_have_changed))).is_complete
         except CallError:
-            return False  # If the deletion cannot proceed either, it fails with its own error.
+            # If the error also prevents the deletion, the deletion will fail and report it.
+            return False
 
     async def count_unrestorable(self, paths: Sequence[str]) -> int | None:
         """Return how many of these znodes' values the history lacks, or None if it is not being recorded."""
@@ -148,10 +149,13 @@ class BridgeClient:
         return await self._hub.can_export(path)
 
     async def list_withheld_digests(self) -> tuple[str, ...]:
-        """Return the prefixes of the IDs that the user may not take out of the cluster, even from their own subtree.
+        """Return the prefixes of the digest IDs that the user may not export, even from a subtree that they may export.
 
-        Any writer can put Zooscope's digest there, with the ``auth`` scheme. Call this after a read, because a bridge
-        reports its user when it connects.
+        These are the IDs of Zooscope's own ZooKeeper users. A user who can write to any subtree could set an ACL with
+        the ``auth`` scheme there. The server replaces that with Zooscope's password digest, which the user could then
+        export.
+
+        Call this after a read, because a bridge reports its ZooKeeper user only once it has connected.
         """
         return () if await self.can_export("/") else list_own_digest_prefixes()
 
@@ -186,7 +190,8 @@ class BridgeClient:
             next_page = await self._prefetch(msgspec.structs.replace(request, after=page.next)) if page.next else None
             try:
                 entries = [entry for entry in page.entries if path != "/" or not is_system_path(entry.path)]
-                withheld = ("",) if acl and not in_place and not await self.can_export(path) else ()  # Any ID.
+                # The empty prefix matches every ID, so all digests are masked.
+                withheld = ("",) if acl and not in_place and not await self.can_export(path) else ()
                 yield [subtree.withhold_digests(subtree.from_entry(entry, path), withheld) for entry in entries], page
                 if next_page is None:
                     return
@@ -234,7 +239,8 @@ class BridgeClient:
             request = ReadDiff(path, since, until, after)
             page = await self._read(calls.HISTORY_DIFF, request)
             changes = [pair for pair in page.pairs if path != "/" or not is_system_path(pair.path)]
-            withheld = await self.list_withheld_digests() if await self.can_export(path) else ("",)  # Any ID.
+            # The empty prefix matches every ID, so a user who may not export the subtree sees no digest.
+            withheld = await self.list_withheld_digests() if await self.can_export(path) else ("",)
             item_pairs = [
                 (
                     subtree.withhold_digests(subtree.from_entry(pair.before, path), withheld) if pair.before else None,
@@ -261,7 +267,8 @@ class BridgeClient:
         task.add_done_callback(lambda _: is_checked.set())
         try:
             await is_checked.wait()
-            await asyncio.sleep(0)  # The connection writes in a task of its own.
+            # Let the connection's own task run, which sends the request.
+            await asyncio.sleep(0)
         except asyncio.CancelledError:
             task.cancel()
             raise
@@ -298,7 +305,8 @@ class BridgeClient:
         before_send: Callable[[], Awaitable[None]] | None = None,
     ) -> ResultT:
         deadline = asyncio.get_running_loop().time() + READ_RETRY_TIMEOUT_SECONDS
-        # A long list whose reply was lost may have killed a server.
+        # With `list_all`, a read can list a huge number of children. If its reply was lost, the read may have exhausted
+        # the server's heap, and a retry would do the same to the next server. So retry only if it was rejected.
         retried_codes = _REJECTED_CODES if isinstance(params, ReadSubtreePage) and params.list_all else _TRANSIENT_CODES
         while True:
             try:
@@ -310,7 +318,11 @@ class BridgeClient:
 
 
 def _advance_readable_branch(branch: list[str], page: SubtreePage) -> list[str]:
-    """Return the parents at and above the page's cursor that were readable. Raise `CallError` if one is not."""
+    """Return the readable parents whose children are still being read after this page.
+
+    ``branch`` is the result for the previous page. Raise `CallError` if one of its znodes has become unreadable,
+    because the rest of that znode's children would then be missing without notice.
+    """
     for path in page.unreadable_branch:
         if path in branch:
             message = f"{shorten(path)} became unreadable while Zooscope was reading its children."
@@ -396,8 +408,8 @@ MAX_LISTED_ACL_BYTES = 100_000
 
 MAX_TEXT_LENGTH = 2_000
 
-# A report lists its rows in these sections, in this order. "" stands for all other statuses. The same sections follow
-# once more, for the znodes that change often.
+# A report lists its rows in these sections, in this order. "" stands for all other statuses. The znodes that change
+# often are listed after all others, in a second series of the same sections.
 _SECTIONS = {
     status: rank
     for rank, status in enumerate(
@@ -419,7 +431,8 @@ _SECTIONS = {
 
 _DRY_RUN_FIELDS = ("plan", "acls", "summary", "remarks", "differing_count", "inherited_acls", "frequent")
 
-# The number of rows of a section that earlier sections cannot displace.
+# If a report must be cut, the first rows of every section are chosen before any others, up to this many. A long section
+# therefore cannot push the later sections out of the report.
 RESERVED_ROWS = 20
 
 
@@ -462,7 +475,8 @@ class Report:
         """Count a znode and, if ``listed``, add its relative ``path`` to the differences.
 
         Args:
-            revisions: Those of the znode and of its source. Like ``acl``, they serve only `dashboard.jobs.row_values`.
+            revisions: The revision of the znode at the destination, and the revision of the znode that it is copied
+                from. Only `dashboard.jobs.row_values` uses them and ``acl``.
             acl: The ACL that would be written, which is empty if it is unavailable.
         """
         self.counts[status] += 1
@@ -490,7 +504,10 @@ class Report:
         rows.append(row)
 
     def _store_acl(self, acl: Sequence[AclEntry]) -> int:
-        """Return the index of a masked ACL in the report's "acls". Beyond their limit, it counts as unavailable."""
+        """Add an ACL, with its digests masked, to the report's list "acls", and return its index there.
+
+        If the list is full, return 0. That is the index of the empty ACL, which means that the ACL is unavailable.
+        """
         encoded = msgspec.json.encode(list(map(mask_digest, acl)))
         if encoded not in self._acl_indexes and self._acl_bytes + len(encoded) <= MAX_LISTED_ACL_BYTES:
             self._acl_indexes[encoded] = len(self._acl_indexes)

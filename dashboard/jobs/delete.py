@@ -19,7 +19,10 @@ PASS_DELAY_SECONDS = 0.25
 
 
 class Deletion(SubtreeOperation):
-    """A recursive delete, leaves first. With ``include_changes``, the plan covers whatever is under ``root`` later."""
+    """A recursive delete, leaves first.
+
+    With ``include_changes``, it also deletes the znodes that were created or changed after the dry run.
+    """
 
     def __init__(self, context: JobContext, root: str, *, include_changes: bool = False) -> None:
         super().__init__(context, root, ("delete",))
@@ -49,7 +52,7 @@ class Deletion(SubtreeOperation):
         return message
 
     async def _read_revision(self, item: ZnodeItem) -> Revision:
-        """Return the current revision of an unreadable znode, for which a page may have only the last known one."""
+        """Read the current revision of an unreadable znode. A page may have only the last revision that was seen."""
         path = join_path(self._root, item.path)
         (revision,) = await self._context.client.read_revisions([path])
         if isinstance(revision, str):
@@ -89,13 +92,16 @@ class Deletion(SubtreeOperation):
     async def _delete_everything(self) -> None:
         for number in range(MAX_PASSES):
             is_complete = True
-            # Reading the Stats finds the children that no watch event has reported.
+            # From the second pass on, read each Stat from the servers. That finds the children whose creation no watch
+            # event has reported.
             async for items, _ in self._context.client.iterate_pages(
                 self._root, data=False, acl=False, stat=number > 0, leaves_first=True
             ):
                 self._check_listable(items)
                 parent = next((item for item in items if item.is_child_count_unknown), None)
-                if parent and number == MAX_PASSES - 1:  # Without children, it would be gone by now.
+                # Zooscope cannot see whether this unreadable znode has children. If it had none, an earlier pass would
+                # have deleted it.
+                if parent and number == MAX_PASSES - 1:
                     raise self._build_unlisted_error(parent, "the znodes")
                 await self._record_acls([item.path for item in items], may_have_changed=False)
                 batch: list[Operation] = []
@@ -108,7 +114,8 @@ class Deletion(SubtreeOperation):
                         batch_bytes = 0
                     batch.append(op)
                     batch_bytes += estimate_size(op)
-                if batch:  # The root comes last, so the last batch decides.
+                # The root is deleted last, and only if it has no children. So the job is complete if the last batch is.
+                if batch:
                     is_complete = await self._delete_unconditionally(batch)
             if is_complete:
                 return

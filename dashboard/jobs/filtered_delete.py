@@ -38,7 +38,8 @@ STATUSES = ("delete", "keep", "skip")
 # Reading a znode from the history takes longer than deleting it, so a dry run reads only about this many.
 MAX_HISTORY_ZNODES = 2_000
 
-# The number of a parent's kept znodes that are checked again before each batch of deletions.
+# With `keep_newest`, the job checks before each batch of deletions that the kept znodes still exist. After a parent's
+# first batch, it checks a sample of at most this many of that parent's kept znodes.
 MAX_RECHECKED_ZNODES = 500
 
 # These problem codes indicate that the history is disabled or failing.
@@ -93,7 +94,8 @@ class HistoryCheck:
     def __init__(self, client: BridgeClient, root: str, zxid: int) -> None:
         self._pages = client.iterate_past_pages(root, hex(zxid + 1))
         self._recorded: dict[str, ZnodeItem] = {}
-        # Each current ACL takes a request of its own, so they are read only as far as the history has the znodes.
+        # Reading a current ACL takes one request per znode, so these pages are read lazily, only up to the last znode
+        # that was found in the history.
         self._acl_pages = client.iterate_pages(root, data=False, in_place=True)
         self._acls: dict[str, list[AclEntry] | None] = {}
         self._last_acl_key: str | None = None
@@ -117,8 +119,10 @@ class HistoryCheck:
         if recorded is None or recorded.unreadable:
             self._missing_root = item.path
             return
-        match.restorable_data += recorded.mzxid >= item.mzxid  # The history may have only an upper bound.
-        if item.kind != "ephemeral" and (acl := await self._read_acl(item.path)):  # The deletion will record it.
+        # The comparison is not for equality, because the history may have only an upper bound for the write's zxid.
+        match.restorable_data += recorded.mzxid >= item.mzxid
+        # The history need not have the ACL yet. If Zooscope can read it now, the deletion will record it first.
+        if item.kind != "ephemeral" and (acl := await self._read_acl(item.path)):
             match.restorable_acls += not has_hidden_digests(acl)
 
     async def aclose(self) -> None:
@@ -151,7 +155,8 @@ class HistoryCheck:
 class FilteredDeletion(SubtreeOperation):
     """A job that deletes the znodes that match a filter. A match that has changed is skipped with its descendants.
 
-    The plan's writes are "same" steps for the znodes that ``keep_newest`` keeps in place of deleted ones.
+    With ``keep_newest``, older znodes may be deleted only while the newest ones still exist. The plan therefore lists
+    those kept znodes too, as "same" steps among its writes.
     """
 
     def __init__(self, context: JobContext, root: str, delete_filter: DeleteFilter) -> None:
@@ -188,15 +193,19 @@ class FilteredDeletion(SubtreeOperation):
         await self._applier.check_all(self._target, self._deletes)
         retained_steps = aiter(self._writes)
         next_retained = await anext(retained_steps, None)
-        # By parent: the kept znodes, and one of them that is gone.
+        # Both map a parent's path: `retained` to its kept znodes, and `lost` to one kept znode that no longer exists.
         retained: dict[str, list[str]] = {}
         lost: dict[str, str] = {}
         batch_numbers = itertools.count()
 
         async def check_retained(batch: Sequence[Write]) -> None:
-            """Skip the matches of each parent that has lost a kept znode. Both lists are in the order of parents.
+            """Skip the deletions under each parent that has lost one of its kept znodes.
 
-            A parent's first batch checks all of its kept znodes. Each later one checks another sample of them.
+            For example, the plan keeps /releases/v3 and deletes v1 and v2. If another client has deleted v3 meanwhile,
+            deleting the others would leave no release at all.
+
+            A parent's first batch checks all of its kept znodes. Each later batch checks a different sample of them.
+            The deletions and the kept znodes are both sorted by parent, so one pass over each is enough.
             """
             nonlocal next_retained, retained, lost
             groups: dict[str, set[int]] = {}

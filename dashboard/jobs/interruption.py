@@ -6,9 +6,13 @@ TEMPORARY_ACL_ENTRY = "a temporary ACL entry that grants Zooscope access"
 
 
 def format_interruption_hint(kind: str, parameters: Mapping[str, object]) -> str:
-    """Return what to do about a job whose end is unknown. Only its process knew which znodes it had not finished."""
+    """Return the advice for a job whose outcome is unknown.
+
+    The advice cannot name any znodes, because only the job's process knew which ones were unfinished.
+    """
     hint = "Check the current state before you retry."
-    # Even without the source's ACLs, a new znode can inherit a restrictive one.
+    # This applies even if the job does not copy ACLs, because a new znode can inherit a restrictive ACL from its
+    # parent.
     if kind in ("subtree.copy", "subtree.move", "subtree.import") and parameters.get("dry_run_id"):
         hint += f" Znodes with a restrictive ACL may still have {TEMPORARY_ACL_ENTRY}."
     return hint

@@ -1,8 +1,9 @@
 """Move a subtree to another path.
 
-A small subtree is moved in a single transaction. A larger one is copied, compared with its copy, and then deleted.
-The transaction that deletes a znode checks its copy, because another job may be deleting that at the same time.
-A znode that is not copied remains at the source, and so do its ancestors.
+A small subtree is moved in a single transaction. A larger one is copied, compared with its copy, and then deleted. The
+transaction that deletes a znode also checks that its copy still exists, because another job may be deleting the copy at
+the same time. Without that check, both would be lost. A znode that is not copied remains at the source, and so do its
+ancestors.
 """
 
 from __future__ import annotations
@@ -32,7 +33,8 @@ class Move(Transfer):
         super().__init__(context, source, destination, rules, "Copied", topmost_parent=topmost_parent)
         self._report.counts["delete"] = 0
         self._origin = self._deleted_side = Side(context.client, path, is_source=True)
-        # The current znode and its ancestors, as far as they have no skipped descendant yet.
+        # The delete steps for the current znode and its ancestors. If a znode is not copied, this list is cleared,
+        # because its ancestors must stay at the source too.
         self._deletable_branch: list[Step] = []
         self._was_atomic = False
         self._max_copy_czxid = 0
@@ -126,7 +128,9 @@ class Move(Transfer):
             elif change := find_change(step.source, decision.znode.revision if decision else None):
                 self._applier.add_conflict(self._origin, step.path, change)
             elif decision and decision.acl_origin in ("unchanged", "kept") and decision.differs == ["acl"]:
-                continue  # The copy has the fallback ACL, or has kept its own.
+                # The ACLs differ on purpose: the copy has the fallback ACL, or it existed before and has kept its own
+                # ACL.
+                continue
             elif decision and decision.action != "same":
                 self._applier.add_conflict(self._target, step.path, "changed")
             elif step.revision:  # The copy existed before the move.
@@ -134,7 +138,10 @@ class Move(Transfer):
         self._applier.raise_if_conflicts()
 
     async def _check_copies(self, writes: Sequence[Write]) -> None:
-        """Record a conflict for each re-created copy. It can have the version that the transaction checks."""
+        """Record a conflict for each copy that has been deleted, or deleted and created again.
+
+        The transaction checks only the copy's version, and a re-created znode can have the same version.
+        """
         checks = [write for write in writes if write.op.action == "check"]
         revisions = await self._context.client.read_revisions([write.op.path for write in checks])
         for write, current in zip(checks, revisions, strict=True):

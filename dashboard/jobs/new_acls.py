@@ -1,4 +1,4 @@
-"""Decide what the ACLs of a transfer would expose, and describe them."""
+"""Find out whether a copy, move, import or restore would give clients more access, and describe that."""
 
 from __future__ import annotations
 
@@ -15,9 +15,10 @@ from zkbridge.protocol.editing import MAX_CHECKED_DIGESTS, OPEN_ACL, AclEntry
 MAX_LISTED_ACLS = 10
 MAX_QUOTED_CHARACTERS = 300
 
-# - "wider-acl": An existing znode may grant more than it does now.
+# The ways in which a write can give clients more access:
+# - "wider-acl": The new ACL of an existing znode may grant more than its current ACL.
 # - "exposed": A client that cannot read the source's data may be able to read the copy.
-# - "exceeds-parent": A new znode grants more than its parent.
+# - "exceeds-parent": The ACL of a new znode grants more than its parent's ACL.
 Exposure = Literal["wider-acl", "exposed", "exceeds-parent"]
 
 Concern = Literal["open", "unchanged", "no-digest", Exposure]
@@ -43,7 +44,8 @@ class ParentAcl(NamedTuple):
     """The ACL that the new children of a znode can inherit.
 
     Attributes:
-        identity: The czxid and aversion of the existing znode that it comes from. Empty if the job sets it.
+        identity: The czxid and aversion of the existing znode that has this ACL, to detect a change after the dry run.
+            Empty if the job itself sets this ACL.
     """
 
     acl: list[AclEntry]
@@ -58,7 +60,9 @@ def find_exposures(
     *,
     writes_data: bool,
 ) -> list[Exposure]:
-    """Compare the ACL that a written znode ends up with to the destination's and the source's.
+    """Return the ways in which writing one znode would give clients more access.
+
+    The ACL that the znode would have is compared with its current ACL, its parent's ACL, and the source's ACL.
 
     Args:
         new_acl: None if ``target`` keeps its ACL.
@@ -78,7 +82,9 @@ def _may_add_reader(source: ZnodeItem, target: ZnodeItem | None, resulting_acl: 
     if not (acl := source.uncertain_acl or source.acl):
         return False
     if is_unknown_acl(acl):
-        return target is not None  # A new znode gets another ACL only if the user has asked for one.
+        # The source's ACL is unknown, so any ACL may add a reader. For a new znode, that needs no further choice,
+        # because such a znode is created only if the user has chosen a fallback ACL.
+        return target is not None
     if source.uncertain_acl or has_masked_digests([*acl, *resulting_acl]):
         return _may_grant_more(resulting_acl, acl, "r")
     return _grants_more(resulting_acl, acl, "r")
@@ -89,7 +95,10 @@ def may_remove_reader(current_acl: Sequence[AclEntry] | None, new_acl: Sequence[
 
 
 def _grants_more(acl: Sequence[AclEntry], other: Sequence[AclEntry], perms: str = "cdrwa") -> bool:
-    """Return whether ``acl`` is known to grant what ``other`` does not. Digests count only if both show theirs."""
+    """Return whether ``acl`` is known to grant a permission that ``other`` does not.
+
+    If either ACL has a hidden or masked password digest, digest entries are compared only by their user names.
+    """
     if acl == other or is_unknown_acl(other):
         return False
     if _lacks_digests([*acl, *other]):
@@ -98,7 +107,10 @@ def _grants_more(acl: Sequence[AclEntry], other: Sequence[AclEntry], perms: str 
 
 
 def _may_grant_more(acl: Sequence[AclEntry], other: Sequence[AclEntry], perms: str = "cdrwa") -> bool:
-    """Like `_grants_more`, but a digest that is hidden or masked matches no other."""
+    """Like `_grants_more`, but return True when in doubt.
+
+    An entry of ``other`` whose digest is hidden or masked is assumed to be for a different identity.
+    """
     return _exceeds(acl, [ace for ace in other if not _lacks_digests([ace])], perms)
 
 
@@ -159,7 +171,8 @@ class AclReview:
         self._inherited.add_acl(acl, path)
 
     def check_digests(self, path: str, acl: Sequence[AclEntry]) -> None:
-        # Only warn, because a server can have its own provider for the scheme.
+        # This is a warning and not an error, because a server can have a custom provider for the digest scheme, which
+        # accepts other IDs.
         entries = [ace for ace in acl if ace.scheme == "digest" and not has_valid_digest(ace.id)]
         if entries := [ace for ace in entries if not _lacks_digests([ace])]:
             self.add_concern("no-digest", path, entries)
@@ -178,7 +191,8 @@ class AclReview:
 
     async def list_warnings(self, client: BridgeClient) -> list[str]:
         warnings = list(map(self.describe, self._first_acls))
-        # Without the permission for the whole tree, an import could test guesses of Zooscope's password.
+        # This warning shows whether a digest is Zooscope's current one. A user could import files with guessed
+        # passwords and watch for it, so only users who may export the whole tree get it.
         if self._digests and await client.can_export("/") and await client.has_outdated_digest(self._digests):
             warnings.append(OUTDATED_DIGEST_WARNING)
         return warnings

@@ -32,11 +32,13 @@ class PlanSummary(msgspec.Struct):
     """What a job needs from its dry run besides the steps. It is stored in the dry run's report, under "plan".
 
     Attributes:
-        notes: Sentences that end the message of both jobs, each with a leading space.
+        notes: Sentences to append to the message of the dry run, and of the job that applies it. Each has a leading
+            space.
         obstacle: Why the plan cannot be applied.
         parent_count: The number of missing ancestors to create.
         inherited_from: The czxid and aversion of the nearest existing ancestor, if new znodes inherit its ACL.
-        request: The ``endpoint`` and the ``parameters`` that apply the plan. Only its author may see them.
+        request: The ``endpoint`` and the ``parameters`` that apply the plan. Only the user who started the dry run may
+            see them.
     """
 
     write_pages: int = 0
@@ -145,7 +147,8 @@ class SubtreeOperation(ABC):
         if self._summary.obstacle is not None:
             raise JobFailedError(self._summary.obstacle)
         self._report.fields["zxid"] = await self._context.client.read_zxid(self._root)
-        # All at the start, because the history falls behind during a large deletion.
+        # Record all ACLs before the first deletion, instead of batch by batch. The history falls behind during a large
+        # deletion, so each later batch would have to wait for it.
         recorded_count = 0
         async for steps in self._deletes.iterate_pages():
             self._context.message = (

@@ -27,10 +27,11 @@ class Step(msgspec.Struct, frozen=True, array_like=True, gc=False):
         revision: The znode as the dry run saw it. None if it did not exist, or is skipped.
         source: The revision of the znode that it is copied from, if that must not change.
         group: Steps with the same number are skipped together after a conflict. Numbers start at 0.
-        checksum: Stands in for ``source`` if that is a znode from the history, which has no revision. It also
-            identifies an inherited ACL.
+        checksum: Detects two changes that the revisions cannot show. One is a different source znode from the history,
+            which has no revision. The other is a change of the ACL that the znode would inherit.
         copy_version: For the deletion of a moved znode, the version that its copy must have.
-        allows_new_data: Whether the znode may be written after the dry run. The step then leaves it as it is.
+        allows_new_data: Whether another client may write the znode after the dry run without causing a conflict. The
+            job then keeps that new data.
     """
 
     action: Action

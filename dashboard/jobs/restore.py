@@ -51,7 +51,10 @@ DELETE_REFUSAL_HINT = "Keep the newer znodes, and delete the wrong ones separate
 
 
 class FrequentZnodes:
-    """Recognize the znodes that an application keeps changing. Paths are those of the history."""
+    """Recognize the znodes that an application keeps changing, such as a heartbeat or the items of a queue.
+
+    Paths are absolute, and refer to the subtree in the history, not to a different destination.
+    """
 
     def __init__(self, changes: FrequentChanges, restore_point_ms: float) -> None:
         self._written = frozenset(changes.written)
@@ -59,13 +62,16 @@ class FrequentZnodes:
         self._restore_point_ms = restore_point_ms
 
     def includes(self, path: str, past: ZnodeItem | None, current: ZnodeItem | None) -> bool:
-        if current and path in self._written:  # A heartbeat that is gone cannot continue unless it is restored.
+        # A frequently written znode counts only if it still exists. If it was deleted, the restore must bring it back,
+        # or the application cannot continue to write it.
+        if current and path in self._written:
             return True
         if not self._families or _get_family(path) not in self._families:
             return False
         if past is None or _is_sequential(path):
             return True
-        # Beside the short-lived znodes, the same parent can have a configuration.
+        # A parent whose children come and go can also have a lasting child, such as a configuration. So a child counts
+        # only if it was written shortly before the restore point, and has not been overwritten since.
         is_short_lived = past.mtime_ms > self._restore_point_ms - SHORT_LIFETIME_MS
         return is_short_lived and (current is None or current.data == past.data)
 
@@ -82,13 +88,15 @@ def _is_sequential(path: str) -> bool:
 class Restore(Transfer):
     """Write a past subtree under ``destination``.
 
-    A znode is *newer* if the past subtree lacks it, and its czxid is at or after the first undone change. The second
-    condition is the ensemble's own evidence, so a znode that the history has missed is never taken for a newer one.
+    A znode is *newer* if the past subtree lacks it, and its czxid is at or after the zxid of the first change that the
+    restore undoes. The czxid comes from the ensemble and not from the history. So if the history has missed an older
+    znode, that znode is never deleted as a newer one.
 
     Args:
-        found: For a dry run, the moment of ``source``, or else the bursts from which the user must choose.
-        excluded: The absolute paths at the destination to leave as they are. This does not cover their descendants,
-            but a final * stands for any rest of a path.
+        found: For a dry run, the restore point of ``source``. If the user has not chosen one, the bursts to choose
+            from.
+        excluded: The absolute paths at the destination to leave as they are. A path does not include its descendants,
+            but one that ends in * matches every path that begins with the text before the *.
         exclude_frequent: Also leave the znodes that change often as they are.
         delete_extra: Delete the newer znodes.
         delete_refusal: If the caller knows why nothing may be deleted, a clause such as "the cluster hides paths".
@@ -113,7 +121,9 @@ class Restore(Transfer):
     ) -> None:
         super().__init__(context, source, destination, rules, "Restored", delete_extra=delete_extra)
         self._report.fields |= msgspec.to_builtins(found)
-        if context.approved is not None:  # The job can fail while it is queued, before it inherits this report.
+        # Copy the restore point now. The rest of the dry run's report is copied only when the job starts, but the job
+        # can fail before that, while it is queued, and its message needs the restore point.
+        if context.approved is not None:
             self._report.fields["restore_point"] = context.approved["restore_point"]
         self._applier.conflict_hint = "Review a new plan, which can leave out what keeps changing."
         self._is_in_place = destination == source.path
@@ -121,7 +131,7 @@ class Restore(Transfer):
         self._excluded_prefixes = tuple(path[:-1] for path in excluded if path.endswith("*"))
         self._exclude_frequent = exclude_frequent
         self._uncertain_acls = uncertain_acls
-        # The remaining attributes serve the dry run.
+        # The remaining attributes are used only by the dry run.
         self._delete_refusal = delete_refusal
         self._reused_name_count = 0
         self._uncertain = Tally()
@@ -137,7 +147,7 @@ class Restore(Transfer):
 
     @cached_property
     def _frequent(self) -> FrequentZnodes:
-        # Nothing changes a copy at another path.
+        # In a restore to another path, no znode counts as frequently changed, because no application writes there.
         changes = (self._context.approved or self._report.fields).get("frequent", {}) if self._is_in_place else {}
         return FrequentZnodes(msgspec.convert(changes, FrequentChanges), self._restore_point.at)
 
@@ -145,11 +155,13 @@ class Restore(Transfer):
         return super().format_progress() if "restore_point" in self._report.fields else "No moment was specified"
 
     async def _plan(self) -> str:
-        self._context.partial_report = self._report  # A dry run that fails still offers other moments.
+        # Keep the report even if the dry run fails, because it lists the other restore points that the user can choose.
+        self._context.partial_report = self._report
         if "restore_point" not in self._report.fields:
             raise JobFailedError(RESTORE_POINT_IS_AMBIGUOUS)
         source = self._source
-        # The Stats reveal ACL changes. One that was noticed only later would alter the past subtree under the plan.
+        # Read every Stat first, so that Zooscope notices and records any ACL change now. If it noticed one only after
+        # the dry run, the recorded ACLs of the past subtree would become uncertain, and no longer match the plan.
         async for _ in self._context.client.iterate_pages(source.path, data=False, acl=False, stat=True):
             self._context.raise_if_canceled()
         self._delete_refusal = self._delete_refusal or await self._find_delete_refusal()
@@ -193,7 +205,9 @@ class Restore(Transfer):
 
     async def _iterate_pairs(self) -> AsyncIterator[tuple[ZnodeItem | None, ZnodeItem | None]]:
         async for source, target in super()._iterate_pairs():
-            # A persistent znode where an ephemeral one used to be is newer, and can block an election.
+            # If the past znode was ephemeral and the current one is not, treat the current one as a newer znode. For
+            # example, a persistent /election/leader that was created by mistake blocks the election until it is
+            # deleted.
             is_lasting = target is not None and target.path and target.kind != "ephemeral"
             if source and not (is_lasting and self._is_skipped_ephemeral(source)):
                 yield self._apply_choices(source, target), target
@@ -206,7 +220,8 @@ class Restore(Transfer):
         return path in self._excluded or path.startswith(self._excluded_prefixes)
 
     def _apply_choices(self, source: ZnodeItem, target: ZnodeItem | None) -> ZnodeItem:
-        # Without the transaction stream, a lock is often gone before Zooscope can read that it is ephemeral.
+        # Treat a sequential znode that vanished before its first value was read as ephemeral. Without the transaction
+        # stream, a lock's znode is often gone before Zooscope can read its kind.
         if source.missing_reason == "overwritten" and not (source.version or target) and _is_sequential(source.path):
             source = replace(source, kind="ephemeral")
         if self._is_skipped_ephemeral(source):
@@ -218,13 +233,16 @@ class Restore(Transfer):
             differences = find_differences(source, target, acl=self._rules.acl) if target else []
             is_excluded |= target is None or bool(differences)
             self._left_out_acl_count += "acl" in differences and not is_unknown_acl(source.acl)
-        # A re-created parent numbers its children from 0 again, so this is an unrelated item and no placeholder.
+        # A re-created parent numbers its children from 0 again. So a newer /queue/item-0000000001 with different data
+        # is an unrelated item that has the same name, and must not be overwritten.
         is_replaced = target and target.czxid > source.mzxid and target.data != source.data
         if is_replaced and self._is_in_place and _is_sequential(source.path) and not is_excluded:
             self._reused_name_count += 1
             is_excluded = True
-        # After a move, the newer znode would be the only copy of this value. An unreadable znode may also have had
-        # children that the history lacks.
+        # If the history lacks a value, refuse to delete newer znodes. For example, /a was moved to /b. If /a cannot be
+        # restored, the newer /b has the only copy of its value. The user can lift this refusal by leaving the znode
+        # out, but only if the znode still exists, and was not unreadable: an unreadable znode may have had children
+        # that the history lacks.
         may_be_left_out = target is not None and not source.is_child_count_unknown
         if source.unreadable and source.kind != "ephemeral" and not (is_excluded and may_be_left_out):
             missing = f"the history lacks the value of {abbreviate(path, MAX_NAMED_PATH_CHARACTERS)}"
@@ -237,14 +255,18 @@ class Restore(Transfer):
 
     def _choose_acl(self, source: ZnodeItem, target: ZnodeItem | None) -> ZnodeItem:
         is_same_znode = self._is_in_place and target is not None and 0 < target.czxid <= source.mzxid
-        # Without a choice, the plan shows the recorded ACL too, but cannot be applied.
+        # Until the user chooses what to do with uncertain ACLs, the plan shows the recorded ACL as if it were applied.
+        # `_find_obstacle` keeps that plan from being applied.
         if source.uncertain_acl and self._rules.acl and self._uncertain_acls != "ignore":
-            # If no data is written, the ACL cannot expose a secret unless it grants more, which needs its own choice.
+            # An uncertain ACL needs a choice because it may be too open for the restored data. If no data is written,
+            # that risk does not exist. The ACL may still grant more than the current one, but `existing_acls` is a
+            # separate choice for that.
             is_only_acl = is_same_znode and target and not target.unreadable and target.data == source.data
             return replace(
                 source, acl=source.uncertain_acl, uncertain_acl=None if is_only_acl else source.uncertain_acl
             )
-        # A znode that has existed since then, and whose ACL has never changed, needs no record of it.
+        # If this very znode existed at the restore point and its ACL version is still 0, its ACL has never changed. The
+        # current ACL is then also the past one, even if the history lacks it.
         if is_same_znode and target and target.acl and target.aversion == 0 and is_unknown_acl(source.acl):
             return replace(source, acl=target.acl)
         return source
@@ -257,7 +279,9 @@ class Restore(Transfer):
             await self._writes.add(self._build_step(decision))
             return
         if decision.action == "same" and decision.acl_origin == "unchanged" and znode.uncertain_acl:
-            decision = replace(decision, action="different", differs=["acl"])  # The user ignores the recorded ACL.
+            # The user has chosen to ignore the uncertain ACL, so the znode keeps an ACL that may differ from the past
+            # one.
+            decision = replace(decision, action="different", differs=["acl"])
         await super()._plan_znode(decision)
         self._frequent_count += znode.is_frequent and decision.action != "same"
         if not self._rules.acl or decision.action in ("skip", "different"):
@@ -273,15 +297,21 @@ class Restore(Transfer):
                 self._report.add("unknown-acl", decision.path, is_frequent=znode.is_frequent)
 
     def _build_step(self, decision: Decision) -> Step:
-        """Let an application keep writing to what needs no restore. A copy, however, promises equal subtrees."""
+        """Build a step that lets an application keep writing to a znode that needs no restore.
+
+        For example, a heartbeat that is written after the dry run does not stop the job. A copy is stricter, because it
+        promises that both subtrees are equal afterward.
+        """
         if decision.znode.is_frequent and self._exclude_frequent:
             return Step("skip", decision.path)
         step = super()._build_step(decision)
-        revision = step.revision and replace(step.revision, pzxid=None)  # A lock or a queue may get new children.
+        # Do not compare the pzxid, so that a new child, such as a lock's or a queue's, is not a conflict.
+        revision = step.revision and replace(step.revision, pzxid=None)
         return replace(step, revision=revision, allows_new_data=decision.action == "same")
 
     def _find_keep_reason(self, extra: ZnodeItem, subtree_path: str) -> SkipReason | None:
-        # The ancestors count too: a new item of a queue can have the name of an old one, and its own children.
+        # A sequential ancestor counts too. For example, the new item /queue/item-0000000001 can have the name of an old
+        # item, and its children must then be kept with it.
         if any(map(_is_sequential, extra.path.split("/"))):
             return "sequential"
         if self._is_excluded(extra.path) or (extra.is_frequent and self._exclude_frequent):

@@ -18,7 +18,10 @@ from zkbridge.protocol.editing import AclEntry, Revision
 
 
 class ZnodeVersion(msgspec.Struct, frozen=True):
-    """One side of a row. If ``source`` is ``file``, the client reads the data from its file, which is not kept.
+    """One side of a row: the old or the new version of a znode.
+
+    If ``source`` is ``file``, ``data`` is omitted. The server does not keep an uploaded file, so the client must read
+    the data from its own copy.
 
     ``acl`` has masked digests, and is empty if it is unavailable. On the new side of a dry run, it is the ACL that
     would be written, or null if the current one stays. ``missing_reason`` says why the data is withheld or unknown.
@@ -81,7 +84,11 @@ async def read_history_diff_values(client: BridgeClient, path: str, since: float
 def _describe(
     source: Literal["live", "history"], path: str, item: ZnodeItem | None, planned: list[Revision | None] | None = None
 ) -> ZnodeVersion:
-    """``planned`` begins with the revision that the dry run saw, if it has saved one."""
+    """Describe one side of a row.
+
+    ``planned`` is empty or None if the dry run saved no revision. Otherwise, its first item is the revision to compare
+    with.
+    """
     has_changed = bool(planned and find_change(planned[0], item.revision if item else None))
     if item is None:
         return ZnodeVersion(source, path, exists=False, has_changed=has_changed)

@@ -48,7 +48,8 @@ QUEUE_FULL = ErrorInfo("too-many", "The job queue is full. Nothing was changed."
 
 MAX_NAMED_TEMPORARY_ACLS = 10
 
-# Many errors say this about their own request, but it is not true of a job that has sent earlier ones.
+# Many error messages say that nothing was changed. That is true of the request that failed, but not of a job whose
+# earlier requests have written something, so `_account_for_writes` removes these words.
 _NOTHING_WAS_DONE = re.compile(r"(?:, so|:) nothing was (?:done|changed)| ?Nothing was (?:done|changed)\.")
 
 logger = logging.getLogger(__name__)
@@ -96,12 +97,13 @@ def start(job: Job, client: BridgeClient, create_work: Callable[[JobContext], Jo
 
 
 async def stop(timeout_seconds: float) -> bool:
-    """Cancel the jobs of this process, also any later ones, and wait until they have cleaned up and saved a result.
+    """Cancel the jobs of this process, and wait until they have cleaned up and saved a result.
 
-    A job that takes longer is logged with its temporary ACL entries, and later marked as abandoned.
+    A job that starts after this call is canceled too. A job that does not stop in time is logged with its temporary ACL
+    entries, and later marked as abandoned.
 
     Returns:
-        Whether there were any.
+        Whether any job was running or queued.
     """
     _stopping.set()
     if not _job_tasks:
@@ -217,7 +219,8 @@ async def _report_progress(job: Job, context: JobContext, slot: Ticket) -> None:
                 await save_progress(job.pk, *progress)
             if await should_stop(job.pk):
                 _cancel(context, slot)
-            # Each bridge call checks this too, but a job makes none while it is queued or reads a file.
+            # Check that the user may still run the job. Every call to the bridge checks that too, but a job makes no
+            # calls while it is queued or is reading a file.
             await context.client.recheck_access()
         except CallError as error:
             context.access_error = error

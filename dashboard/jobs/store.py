@@ -42,7 +42,7 @@ MAX_RETAINED_OTHER_JOBS = 1_000
 # How long the plan of a dry run can be applied.
 PLAN_EXPIRY_MINUTES = 60
 
-# What the jobs and the audit logs of other clusters call a private cluster.
+# The name that replaces a private cluster's name in the jobs and audit logs of other clusters.
 PRIVATE_CLUSTER = "a private cluster"
 
 # When this process read the clusters' configuration.
@@ -109,7 +109,11 @@ class PlanPages:
 
 
 def build_audit_response(job: Job, entry: AuditEntry, message: str) -> dict[str, Any]:
-    """Omit the job's message if the entry's other cluster is private, because a message can name znodes of both."""
+    """Return the response to store in an audit entry of a job.
+
+    For a copy to or from a private cluster, the other cluster's entry omits the job's message, because that message can
+    name znodes of both clusters.
+    """
     other_cluster = entry.parameters.get("from") or entry.parameters.get("cluster")
     return {"job": str(job.pk)} if other_cluster == PRIVATE_CLUSTER else {"job": str(job.pk), "message": message}
 
@@ -158,7 +162,11 @@ def save_outcome(pk: UUID, outcome: Outcome, done: int, total: int | None) -> bo
 
 
 class _ClockWatch:
-    """Notice a step of the wall clock, after which the heartbeats of running jobs look old until they are renewed."""
+    """Notice when the wall clock jumps forward.
+
+    After such a jump, the heartbeats of running jobs look old until they are renewed. Those jobs must not be marked as
+    abandoned.
+    """
 
     def __init__(self) -> None:
         self._offset_seconds = time.time() - time.monotonic()

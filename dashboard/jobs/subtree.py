@@ -52,7 +52,8 @@ class ZnodeItem(msgspec.Struct, frozen=True, gc=False):
     # The time of the last write, or 0 if it is unknown.
     mtime_ms: int = 0
     is_stat_withheld: bool = False
-    # See `zkbridge.protocol.history.PastSubtreePage.uncertain_acls`. Only a restore sets these three.
+    # Only a restore sets the next three fields. For `uncertain_acl`, see
+    # `zkbridge.protocol.history.PastSubtreePage.uncertain_acls`.
     uncertain_acl: list[AclEntry] | None = None
     is_excluded: bool = False
     # Whether an application keeps changing the znode.
@@ -64,7 +65,11 @@ class ZnodeItem(msgspec.Struct, frozen=True, gc=False):
 
     @property
     def is_child_count_unknown(self) -> bool:
-        """Whether ``unlisted`` is 0 only because the Stat is unknown. Since ZooKeeper 3.8.4, an ACL withholds it."""
+        """Whether the znode may have children although ``unlisted`` is 0.
+
+        The number of children comes from the Stat. Since ZooKeeper 3.8.4, servers withhold the Stat of an unreadable
+        znode.
+        """
         return self.missing_reason == "was-unreadable" or (
             self.unreadable and (self.is_stat_withheld or not self.czxid) and not (self.unlisted or self.missing_reason)
         )

@@ -92,10 +92,12 @@ class TransferRules(msgspec.Struct, frozen=True):
     Attributes:
         existing: How to handle existing znodes that differ.
         ephemerals: Ephemeral znodes belong to other sessions, so they can only be skipped or made persistent.
-        acl: Whether to copy ACLs. If false, they only tell which data is private.
-        fallback_acl: What a new znode gets if its ACL cannot be copied. If the source has no ACLs by design, "fail"
-            means "inherit".
-        existing_acls: Whether existing znodes get the source's ACL. With "fail", they do, but none may grant more.
+        acl: Whether to copy ACLs. If false, the source's ACLs are only used to detect that private data would be
+            exposed.
+        fallback_acl: The ACL that a new znode gets if the source's ACL cannot be copied. If the source never has ACLs,
+            as with a zip file, or if ``acl`` is false, "fail" has the effect of "inherit".
+        existing_acls: Whether existing znodes get the source's ACL. With "fail", they get it, but the plan is refused
+            if any new ACL may grant more than the current one.
         expose_data: Whether private data may be written under a wider ACL.
     """
 
@@ -133,7 +135,10 @@ class Decision(msgspec.Struct, frozen=True):
 
     @property
     def sets_acl_first(self) -> bool:
-        """Whether the existing ACL may have a reader who must not see the new data or the new children."""
+        """Whether the new ACL must be set before the data and the children are written.
+
+        That is the case if the current ACL may allow a reader whom the new ACL excludes.
+        """
         return self.target is not None and self.sets_acl and may_remove_reader(self.target.acl, self.znode.acl or ())
 
     @property
@@ -160,7 +165,7 @@ class Planner:
     def __init__(self, rules: TransferRules, parent: ParentAcl) -> None:
         self._rules = rules
         self._skipped_root: str | None = None
-        # One for each ancestor of the current znode, starting with the parent of the destination.
+        # The ACL that each ancestor of the current znode will have, starting with the parent of the destination.
         self._parents = [parent]
 
     def decide(self, source: ZnodeItem, target: ZnodeItem | None) -> Decision:
@@ -310,7 +315,7 @@ PLAN_VERBS = {
     "skip": "skips",
 }
 
-# These block a plan.
+# A plan cannot be applied while any znode has one of these statuses. Each needs a choice by the user.
 UNDECIDED_STATUSES = ("conflict", "no-acl", "wider-acl", "exposed")
 
 EXPOSURE_HINTS: dict[Exposure, str] = {
@@ -403,7 +408,7 @@ class Transfer(SubtreeOperation):
         self._writer = TreeWriter(self._applier)
         self._parent = UNKNOWN_PARENT
         self._parent_writes: list[Write] = []
-        # The remaining attributes serve the dry run.
+        # The remaining attributes are used only by the dry run.
         self._acls = AclReview()
         self._differing_count = 0
         self._largest_op: tuple[int, Operation | None] = (0, None)
@@ -452,7 +457,9 @@ class Transfer(SubtreeOperation):
             and self._rules.acl
             and self._rules.fallback_acl == "fail"
         ):
-            # They were lost too, and the root of an empty ensemble is open.
+            # The file is a last known state, so this is a recovery from a data loss. The missing parents were lost too,
+            # and the file lacks their ACLs. They must not silently inherit the ACL of an empty ensemble's root, which
+            # is open to everyone.
             self._report.counts["no-acl"] += len(parent_operations)
         if self._stale_since is not None and (self._report.counts["different"] or self._report.counts["overwrite"]):
             self._warnings.messages.append(RECOVERY_WARNING)
@@ -544,7 +551,8 @@ class Transfer(SubtreeOperation):
     def _review_acl(self, decision: Decision) -> None:
         path = join_path(self._root, decision.path)
         acl = decision.znode.acl or (decision.target.acl if decision.target else None) or []
-        if decision.acl_origin != "open":  # That has a stronger warning.
+        # The fallback ACL "open" gets its own, stronger warning below.
+        if decision.acl_origin != "open":
             for exposure in decision.exposures:
                 self._acls.add_concern(exposure, path, acl)
         if decision.acl_origin == "inherit":
@@ -570,11 +578,18 @@ class Transfer(SubtreeOperation):
         return Step(action, decision.path, revision, source, checksum=self._compute_checksum(decision))
 
     def _compute_checksum(self, decision: Decision) -> int:
-        """Identify an inherited ACL, and a past znode, which changes if the history had not reached the position."""
+        """Return a checksum of what a step depends on, apart from its revisions.
+
+        That is the ACL that the znode would inherit, and the source znode if it comes from the history. A past znode
+        can differ between the dry run and the job, if the history had not yet recorded everything up to the restore
+        point.
+        """
         state: list[object] = [*decision.parent.identity] if decision.acl_origin == "inherit" else []
         if isinstance(self._source, HistorySource):
             acl = decision.znode.acl if decision.sets_acl else None
-            state += [decision.znode.mzxid, *map(mask_digest, acl or ())]  # A plan must not help to guess a password.
+            # Mask the digests. The checksum is stored with the plan, and could otherwise be used to test guesses of a
+            # password.
+            state += [decision.znode.mzxid, *map(mask_digest, acl or ())]
         return zlib.crc32(msgspec.msgpack.encode(state)) if state else 0
 
     def _build_writes(self, step: Step, decision: Decision) -> list[Write]:
@@ -591,7 +606,8 @@ class Transfer(SubtreeOperation):
         if "data" in decision.differs:
             op = Operation("set", path, znode.data, version=revision.version)
             writes.append(Write(op, step, self._target, "overwrite", decision.differs))
-            # The ACL change must expect this write.
+            # The write of the data changes the znode's version and mtime, so the ACL change that follows must expect
+            # the new revision.
             step = replace(step, revision=replace(revision, version=decision.final_version, mtime=None))
         if "acl" in decision.differs:
             op = Operation("acl", path, acl=znode.acl or [], version=revision.aversion)
@@ -599,7 +615,10 @@ class Transfer(SubtreeOperation):
         return writes
 
     async def _add_extra(self, item: ZnodeItem, spool: IO[bytes]) -> None:
-        """Add a znode that is not in the source. A reason to keep it keeps the whole extra subtree that contains it."""
+        """Add a znode that exists only at the destination.
+
+        If there is a reason to keep this znode, the whole extra subtree that contains it is kept.
+        """
         if self._extra is not None and is_below(item.path, self._extra.path):
             self._extra.add(item)
         else:
@@ -622,7 +641,8 @@ class Transfer(SubtreeOperation):
                 await self._plan_delete(self._target, step)
 
     async def _finish_deletes(self) -> None:
-        # Any unreadable znode may have children, because its Stat can be unknown or outdated.
+        # Refuse to delete if the source may be incomplete. That includes any unreadable znode in the source: it may
+        # have children even if its Stat shows none, because that Stat can be unknown or outdated.
         if self._delete_extra and (self._source.is_partial or self._report.is_incomplete):
             raise JobFailedError(SOURCE_IS_INCOMPLETE)
         await self._finish_extra()
@@ -665,7 +685,10 @@ class Transfer(SubtreeOperation):
         self._parent_writes = [Write(op, Step("create", ""), self._target, "") for op in operations]
 
     async def _iterate_approved(self) -> AsyncIterator[tuple[Step, Decision]]:
-        """Pair the steps with the source's znodes. Raise `JobFailedError` at the first that departs from the plan."""
+        """Pair each step with the decision for the source's current znode.
+
+        Raise `JobFailedError` at the first znode that no longer matches the plan.
+        """
         source = self._live_source or self._target
         start_zxid = int(await source.client.read_zxid(source.root), 16) if self._include_changes else 0
         async for step, decision in merge_by_path(aiter(self._writes), self._iterate_decisions()):
@@ -675,7 +698,8 @@ class Transfer(SubtreeOperation):
                     continue
                 if not self._include_changes or decision.action != "create":
                     self._stop(source, decision.path, "created")
-                # The limit ends a copy into its own source, which is possible if two clusters are the same ensemble.
+                # Copy only the znodes that existed when the job started. If two clusters are really the same ensemble,
+                # the destination can be inside the source, and the job would otherwise keep copying its own copies.
                 if decision.znode.czxid <= start_zxid:
                     yield Step("create", decision.path), decision
             elif step.action == "skip":
@@ -687,7 +711,7 @@ class Transfer(SubtreeOperation):
                 self._stop(source, step.path, "deleted")
 
     def _approve(self, source: Side, step: Step, decision: Decision) -> Decision:
-        """Return what to do for ``step``. Raise `JobFailedError` if ``decision`` departs from it."""
+        """Return what to do for ``step``. Raise `JobFailedError` if the current ``decision`` no longer matches it."""
         current = decision.target.revision if decision.target else None
         if change := find_change(step.revision, current, allows_new_data=step.allows_new_data):
             self._stop(self._target, step.path, change)
@@ -753,7 +777,10 @@ class Transfer(SubtreeOperation):
         return "source" if is_source else None
 
     async def _read_ancestors(self) -> list[Operation]:
-        """Read the ACL of the nearest existing ancestor, and return the operations that create the others with it."""
+        """Read the ACL of the destination's nearest existing ancestor.
+
+        Return the operations that create the missing ancestors with that ACL.
+        """
         if self._root == "/":  # A missing chroot is created like any other znode, but cannot inherit an ACL.
             return []
         missing: list[str] = []
@@ -871,7 +898,9 @@ class Transfer(SubtreeOperation):
         if deletes_source:
             verbs.pop("delete", None)
         undecided_count = sum(counts[status] for status in UNDECIDED_STATUSES)
-        if undecided_count and list(verbs) == ["skip"]:  # It would come before the znodes that matter.
+        # If the only action is to skip znodes, leave it out, so that the sentence begins with the znodes that need a
+        # choice.
+        if undecided_count and list(verbs) == ["skip"]:
             verbs = {}
         phrases = [
             f"{verb} {f'{counts[status]:,}' if index else format_znodes(counts[status])}"
@@ -903,7 +932,7 @@ class Transfer(SubtreeOperation):
         return remarks
 
     def _format_notes(self) -> str:
-        """Summarize the rows that are not written, for the messages of both jobs."""
+        """Summarize the znodes that are not written. The text ends the messages of the dry run and of the job."""
         counts = self._skip_counts
         reasons = [f"{counts[reason]:,} {label}" for reason, label in SKIP_REASON_LABELS.items() if counts[reason]]
         notes = f" {format_znodes(counts.total(), 'is', 'are')} skipped ({', '.join(reasons)})." if reasons else ""
@@ -916,6 +945,6 @@ class Transfer(SubtreeOperation):
         return notes + format_skipped(self._retained_extra_counts)
 
     def _format_remarks(self) -> str:
-        """Say what the rows of the report do not show, for the messages of both jobs."""
+        """Say what the rows of the report do not show. The text ends the messages of the dry run and of the job."""
         count = self._unlisted_count
         return f" This omits {format_znodes(count)} that Zooscope cannot list." if count else ""

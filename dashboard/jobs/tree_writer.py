@@ -13,19 +13,24 @@ from dashboard.jobs.subtree import is_below, parent_of
 from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol.editing import AclEntry
 
-# A server keeps its last 500 transactions in its heap (ZKDatabase.commitLogCount).
+# The transactions of a large job are kept small, because a server keeps its last 500 transactions in its heap
+# (ZKDatabase.commitLogCount).
 TARGET_TRANSACTION_BYTES = 64_000
 
 
 class TreeWriter:
     """Write znodes parents first, and set each final ACL after the znode's descendants have been written.
 
-    A job with a single batch is one transaction. Any other is split into those of `TARGET_TRANSACTION_BYTES`.
+    A job that fits into a single batch is one transaction. A larger job is split into transactions of about
+    `TARGET_TRANSACTION_BYTES`.
 
-    An existing ACL is replaced earlier if the new one may remove a reader, or if ZooKeeper denies a write.
+    An existing ACL is replaced before the znode's data and children are written in two cases: if the current ACL may
+    allow a reader whom the new one excludes, or if ZooKeeper denies a write under the current ACL.
 
-    If a new ACL could prevent the bridge from writing the znode or its children, it gets an additional temporary
-    entry. Use the writer as a context manager, which sends the last batch, and removes those entries after an error.
+    A new ACL can prevent the bridge from writing the znode or its children. For example, a read-only /config cannot get
+    the child /config/db. Such an ACL is first set with an additional temporary entry for the bridge, which is removed
+    once the subtree is complete. Use the writer as a context manager, which sends the last batch, and also removes
+    those entries after an error.
 
     Attributes:
         has_unfinished_parents: Whether an error left new znodes whose final ACL may forbid creating more children.
@@ -37,10 +42,12 @@ class TreeWriter:
         self._batch: list[Write] = []
         self._batch_bytes = 0
         self._is_split = False
-        # ACL changes with a temporary entry, and the data that they protect. Both precede the batch.
+        # The ACL changes that must be applied first, each with a temporary entry, and the data that is written to those
+        # znodes next. Both lists are sent before `_batch`.
         self._early_acls: list[Write] = []
         self._protected_data: list[Write] = []
-        # ACL changes, and writes with a temporary entry. They wait until the traversal has left their subtree.
+        # The other ACL changes, and the writes whose temporary entry must be removed. Each waits in `_waiting_acls`
+        # until the traversal has left its znode's subtree. It then moves to `_due_acls`, which is sent after `_batch`.
         self._waiting_acls: list[Write] = []
         self._due_acls: list[Write] = []
 
@@ -59,7 +66,8 @@ class TreeWriter:
             self.has_unfinished_parents = any(
                 write.op.action == "create" for write, _ in self._applier.temporary_acls.values()
             )
-            # After a lost result, the job reports the entries that may remain.
+            # If the result of a batch was lost, the removal will probably fail too. Ignore that, because the job then
+            # reports the temporary entries that may remain.
             with contextlib.suppress(*((ResultLostError, CallError) if error_type is ResultLostError else ())):
                 while paths := list(self._applier.temporary_acls)[:MAX_BATCH_OPERATIONS]:
                     await self._applier.remove_temporary_acls(paths)
@@ -88,7 +96,8 @@ class TreeWriter:
         if len(writes) > 1:
             change, data = _swap(*writes)
             self._protected_data.append(data)
-        # The entry may match every client at the bridge's address, so it grants READ only to list children.
+        # The temporary entry can be for the bridge's IP address, and then applies to every client on that host. It
+        # therefore grants READ only if the bridge needs to list the znode's children.
         change = replace(change, op=replace(change.op, temporary_perms="crwa" if has_children else "wa"))
         self._early_acls.append(change)
         self._waiting_acls.append(change)
@@ -97,7 +106,8 @@ class TreeWriter:
         while self._waiting_acls and not is_below(path, self._waiting_acls[-1].step.path):
             write = self._waiting_acls[-1]
             await self._reserve(write, has_more_data=bool(path))
-            if write in self._waiting_acls[-1:]:  # Otherwise, it was needed for the batch that has just been sent.
+            # `_reserve` may have sent a batch, and `_write_unblocking` may then have applied this ACL change already.
+            if write in self._waiting_acls[-1:]:
                 self._due_acls.append(self._waiting_acls.pop())
 
     async def _reserve(self, *writes: Write, has_more_data: bool = True) -> None:
@@ -144,7 +154,7 @@ class TreeWriter:
         return [write for write in (*self._waiting_acls, *self._due_acls) if not write.op.temporary_perms]
 
     async def _write_unblocking(self, write: Write) -> None:
-        """Apply one write. If it is denied by an ACL that the plan replaces, replace that first."""
+        """Apply one write. If an ACL denies it, and the plan replaces that ACL anyway, replace the ACL first."""
         if not (rejected := await self._applier.send([write], atomic=True)):
             return
         _, error = rejected[0]
@@ -159,7 +169,10 @@ class TreeWriter:
 
 
 def _swap(data: Write, acl: Write) -> tuple[Write, Write]:
-    """Return the two writes to one znode in the opposite order, each with the revision that it will then find."""
+    """Reorder a znode's data write and ACL change so that the ACL change comes first.
+
+    Each returned write expects the revision that the znode will have when that write is applied.
+    """
     revision = data.step.revision
     assert revision is not None
     step = replace(data.step, revision=replace(revision, aversion=revision.aversion + 1))
