@@ -6,7 +6,10 @@ import type { TimeRange } from "../../ui/navigation";
 import { buildEntries, completeEntry, decidesValue, type HistoryEntry } from "./history_entries";
 
 const PAGE_SIZE = 50;
-/** A gap from each restart lies between a write and the previous one. */
+/**
+ * The page size for finding the previous version of a write. It is more than 1, because each restart of Zooscope can
+ * have put a gap entry between the two writes.
+ */
 const PREVIOUS_PAGE_SIZE = 10;
 /** The server ends a page early once its values total this many bytes (docs/reference/api.md). */
 const PAGE_DATA_BYTES = 4_000_000;

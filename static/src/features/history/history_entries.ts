@@ -70,7 +70,7 @@ function toText(base64: string): string {
 
 const MAX_UNSPLIT_XML_LENGTH = 200;
 
-/** Without line breaks, any change would mark the whole value. */
+/** Splits a long line of XML at its tags. Otherwise the diff would mark the whole value for any change. */
 function splitOneLineXml(text: string): string {
   return text.length > MAX_UNSPLIT_XML_LENGTH && /^<.*\n?$/.test(text) ? text.replaceAll("><", ">\n<") : text;
 }
@@ -139,7 +139,7 @@ export function hasStateBefore(entries: readonly HistoryEntry[], change: Recorde
   const changes = entries.map((entry) => entry.change);
   const index = changes.indexOf(change);
   const newer = changes.slice(0, index + 1);
-  // The rows below the start of the history only describe the znodes that existed then.
+  // The rows from before the start of the history are not changes. They only describe the znodes that existed then.
   if (newer.some(({ kind, from, is_archived: isArchived }) => kind === "gap" && !from && !isArchived)) return false;
   const isOwn = ({ path }: RecordedChange) => path === root;
   if (change.kind !== "gap") return !(change.kind === "created" && isOwn(change));

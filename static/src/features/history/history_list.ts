@@ -150,7 +150,10 @@ export class HistoryList {
     return group.length > 1 ? this.renderDeletions(group) : this.renderEntry(group[0]);
   }
 
-  /** The marker can belong to an ancestor, so it always names its path. The state before a return is unknown. */
+  /**
+   * Renders an access marker with its path, because the marker can belong to an ancestor. Only a loss of access gets a
+   * restore button, because the state just before access returns is unknown.
+   */
   private renderAccessMarker(change: RecordedChange, text: { title: string; explanation: string }): TemplateResult {
     return html`<h3>${text.title} ${this.renderTime(change)}</h3>
       <p class="history-path">${this.renderPathLink(change.path)}</p>
@@ -172,10 +175,10 @@ export class HistoryList {
   }
 
   /**
-   * Renders the button of a row that begins with `first`.
+   * Renders the restore button of a row whose oldest change is `first`.
    *
-   * The deletion that left the znode absent can be the last step of an accident. Its button therefore names no change,
-   * so that the backend checks whether more was deleted earlier.
+   * The znode's latest deletion can be just the last step of an accident, in which descendants were deleted earlier.
+   * The button for that deletion therefore passes no change ID, which makes the backend look for earlier deletions.
    */
   private renderRestore(first: RecordedChange, changes: readonly RecordedChange[] = [first]): unknown {
     const { host } = this;
@@ -231,7 +234,8 @@ export class HistoryList {
     // If the group reaches the end of the loaded entries, more of its deletions may be on the next page.
     const mayContinue = this.history.hasOlder && oldest === this.history.entries?.at(-1)?.change;
     const ownDeletion = changes.find(({ path }) => path === this.host.path);
-    // The deletion of the root stands for its whole recursive delete.
+    // The oldest deletion may not be loaded yet. Use the deletion of the root then, because the backend goes back from
+    // there to the start of the whole recursive delete.
     const first = mayContinue ? (ownDeletion ?? oldest) : oldest;
     return html`<h3>
         ${mayContinue ? "At least " : ""}${pluralize(changes.length, "znode")} deleted<span>${times}</span>

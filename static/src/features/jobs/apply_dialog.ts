@@ -11,14 +11,18 @@ import { describeApplyButton } from "./dry_run_form";
 import { JobDialog } from "./job_dialog";
 import { jobTitle, operationVerb, renderWriteWarnings } from "./job_summary";
 
-/** Applies the dry run of a deletion or an ACL change whose form is gone. The backend does not keep new passwords. */
+/**
+ * Applies the dry run of a deletion or an ACL change after the form that started it has been closed.
+ *
+ * The backend does not store the passwords of new ACL entries, so this dialog asks for them again.
+ */
 @customElement("zs-apply-dialog")
 export class ApplyDialog extends Dialog {
   /** Reuses the styles of the import dialog. */
   readonly kind = "import";
 
   @state() private confirmation = "";
-  /** By the index of the ACL entry. */
+  /** The passwords that the user has entered, by the index of their ACL entry. */
   @state() private passwords: Readonly<Record<number, string>> = {};
 
   private readonly backup = new BackupController(this, () => [this.dryRun.path]);

@@ -9,7 +9,7 @@ import { icon } from "../../ui/icons";
 import { askToListAll, MANY_CHILDREN } from "../../ui/list_all_dialog";
 import "./jobs.css";
 
-/** An upper bound for the end of an export, which either summarizes it or says why it has failed. */
+/** How much of the end of an export file is read. Its last lines either summarize the export or say why it failed. */
 const MAX_TAIL_BYTES = 16_000;
 
 /** Millions of znodes take many minutes. The button shows the progress, and closing the dialog cancels the export. */
@@ -149,7 +149,7 @@ interface ExportTrailer {
 
 function renderResult(fileNames: readonly string[], trailers: readonly ExportTrailer[]): TemplateResult {
   const sum = (field: keyof ExportTrailer): number => trailers.reduce((total, each) => total + (each[field] ?? 0), 0);
-  // A page is not told when the browser blocks its further downloads.
+  // A page cannot detect whether the browser has blocked its second and later downloads, so ask the user to check.
   const files =
     fileNames.length > 1 ? `${fileNames.length} files. Check that your browser saved them all` : fileNames[0];
   const summary = `Exported ${pluralize(sum("znodes"), "znode")} to ${files}.`;

@@ -87,7 +87,8 @@ export function resolveDifferencePath(job: Job, { path, status, source }: Differ
   if (status === "only-right") return typeof rightRoot === "string" ? resolvePath(rightRoot, path) : null;
   // A job without a destination works on the subtree at `job.path`.
   if (typeof destinationRoot !== "string") return resolvePath(job.path, path);
-  // A job with a destination reports the znodes there, except for those that it deletes or leaves at the source.
+  // The paths in the report of a copy or move are under the destination. The exceptions are the znodes that a move
+  // deletes at the source, or leaves there.
   const isAtSource = source || (job.kind === "subtree.move" && status === "skip");
   return resolvePath(isAtSource ? job.path : destinationRoot, path);
 }

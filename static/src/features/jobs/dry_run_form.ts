@@ -106,7 +106,7 @@ export class DestinationField {
 /** The statuses that block a job until the user has made a choice. */
 const UNDECIDED_STATUSES = ["conflict", "no-acl", "wider-acl", "exposed"];
 
-/** The fields that make a request a dry run, or the application of one. */
+/** The fields that either make a request a dry run, or make it apply the plan of an earlier dry run. */
 export type JobPhase = { dry_run: true } | { dry_run_id: string };
 
 /** Renders a form whose submission only opens the review of a dry run. */

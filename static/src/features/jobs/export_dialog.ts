@@ -28,7 +28,10 @@ interface ExportedSubtree {
   counter: SubtreeCounter;
   /** Warns if the subtree has ACLs whose password digests Zooscope cannot read, and therefore cannot export. */
   hiddenAcls: HiddenAclCheck;
-  /** Replaces the link if the export may need consent to a long list of children, which a link cannot ask for. */
+  /**
+   * A button that replaces the download link if a znode may have so many children that the user must agree to listing
+   * them. A plain link could not ask that question.
+   */
   checkedDownload: BackupController;
 }
 

@@ -28,11 +28,17 @@ interface DifferenceRow {
 export interface RowSelection {
   row: Difference;
   select(row: Difference): void;
-  /** Renders what precedes a row. A row that only groups others has the difference of the first of them. */
+  /**
+   * Renders the control at the start of a row, such as a checkbox. A row that only groups other rows has no difference
+   * of its own, so it passes the difference of the first row in its group.
+   */
   renderControl(path: string, difference: Difference, isGroup: boolean): unknown;
 }
 
-/** What a row of a review would do. A conflict is only a question there. */
+/**
+ * The labels for the rows of a review, which say what the job would do. In a review, a conflict is not an error: it
+ * only means that the user has not yet chosen between overwriting and keeping the znode.
+ */
 const REVIEW_STATUSES: Record<string, { sign?: string; label: string; countLabel?: string }> = {
   conflict: { sign: "≠", label: "differs", countLabel: "different" },
   "no-acl": { sign: "?", label: "ACL unavailable" },
@@ -154,9 +160,10 @@ export class JobReport extends AppComponent {
   private hasShownReport = false;
 
   protected override willUpdate(changed: PropertyValues<this>): void {
-    // The next plan of a review may have no rows with that status.
+    // Clear the filter when a review gets a new plan, which may have no rows with the selected status.
     if (changed.has("job") && this.selection) this.statusFilter = "";
-    // A diff opens on its first changed value. After a rerun, the user continues from the row that was resolved.
+    // When a diff is first shown, expand its first changed value. Do not do that again after a rerun, so that the user
+    // can continue from the row that they have just resolved.
     if (!this.hasShownReport && this.job.report) {
       this.hasShownReport = true;
       const first = this.job.report.differences
@@ -213,7 +220,8 @@ export class JobReport extends AppComponent {
   private renderDifferences({ differences }: Report): TemplateResult | typeof nothing {
     const matches = differences.filter(({ status }) => this.statusFilter === "" || status === this.statusFilter);
     if (!matches.length) return nothing;
-    // A restore's rows must stay in place when their checkboxes change their status.
+    // In a restore, clearing a row's checkbox changes its status. Do not group such rows by status, or the row would
+    // jump to another section under the user's pointer.
     const staysInPlace = this.selection && this.job.report?.restore_point && matches.length <= INITIAL_ROW_COUNT;
     const sections = (staysInPlace ? splitByRelevance(matches) : splitIntoSections(matches)).map((rows) =>
       this.showsAllRows ? rows : rows.slice(0, INITIAL_ROW_COUNT),
@@ -361,7 +369,10 @@ function byPath(a: Difference, b: Difference): number {
   return left < right ? -1 : Number(left > right);
 }
 
-/** Splits a restore's rows into what it can change, what it cannot, and what changes often. No answer moves a row. */
+/**
+ * Splits a restore's rows into three sections: the znodes that it can change, the znodes that it cannot change, and the
+ * znodes that change often. The user's answers and checkboxes never move a row to another section.
+ */
 function splitByRelevance(differences: readonly Difference[]): Difference[][] {
   const getRank = ({ status, differs = [], frequent }: Difference): number => {
     if (frequent) return 2;

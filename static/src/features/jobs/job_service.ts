@@ -35,9 +35,15 @@ export class JobService extends Observable {
   /** The files that this page has uploaded, by job ID. The backend does not keep them. */
   readonly uploads = new Map<string, File>();
   private readonly endListeners = new Map<string, (job: Job) => void>();
-  /** For each running dry run or diff, starts it again with the consent to list any number of children. */
+  /**
+   * Maps the ID of each running dry run or diff to a function that starts it again with `list_all`. A job without that
+   * parameter is refused if it meets a znode with very many children.
+   */
   private readonly restarts = new Map<string, () => Promise<Outcome<JobResponse>>>();
-  /** The IDs of the jobs that were started that way, by the ID of the refused job. Dialogs keep using the latter. */
+  /**
+   * Maps the ID of a refused job to the ID of the job that `restarts` has started in its place. Dialogs keep using the
+   * ID of the refused job.
+   */
   private readonly successors = new Map<string, string>();
   private pollTimer: ReturnType<typeof setTimeout> | undefined;
   private startedJobCount = 0;
@@ -160,7 +166,10 @@ export class JobService extends Observable {
     if (ok) this.setJobs(this.all.map((job) => (job.id === id ? value.job : job)));
   }
 
-  /** The list omits reports, so a job that was running ends for this page only when its report has been fetched. */
+  /**
+   * Adds the report to a job that has just ended, because the list of jobs omits reports. If the report cannot be
+   * fetched, the page keeps showing the job as running until the next poll.
+   */
   private async withReport(listed: Job): Promise<Job> {
     const known = this.find(listed.id);
     if (known && known.state !== "running") return known;
@@ -197,7 +206,7 @@ export class JobService extends Observable {
     this.toasts.add(tone, `${jobTitle(job)}: ${job.state}.`, localizeTimes(job.message));
   }
 
-  /** Asks for the consent that a job lacked. With it, a new job takes the place of the refused one. */
+  /** Asks whether to list a very large number of children. If the user agrees, a new job replaces the refused job. */
   private async offerRestart(
     refused: Job,
     refusal: ErrorInfo,
@@ -220,14 +229,14 @@ export class JobService extends Observable {
   }
 }
 
-/** The parameters of an upload are in its query. */
+/** Adds `list_all` to a request. An upload has the file as its body, so its parameters are in the query. */
 function withListAll<Request>(request: Request): Request {
   const parts = request as { query?: object; body?: object };
   const name = parts.body instanceof Blob ? "query" : "body";
   return { ...request, [name]: { ...parts[name], list_all: true } };
 }
 
-/** A plan can be applied only once. */
+/** Returns a dry run without its plan, because a plan can be applied only once. */
 function withoutPlan(dryRun: Job): Job {
   const used = { ...dryRun };
   delete used.plan;

@@ -67,7 +67,7 @@ export function getJobError({ state, problem: error, message }: Job): ErrorInfo 
   return state === "done" ? null : (error ?? { code: state, message, hint: "" });
 }
 
-/** Renders what the applications that own the jobs' znodes say about changing them. */
+/** Renders the jobs' warnings, such as that the application which owns the znodes does not expect other writers. */
 export function renderWriteWarnings(jobs: readonly Job[]): TemplateResult[] {
   const warnings = new Set(jobs.flatMap(({ report }) => report?.warnings ?? []));
   return [...warnings].map((warning) => note("unknown", renderWarningText(warning)));

@@ -14,7 +14,7 @@ import { isDryRun, jobTitle, renderJobProgress, renderJobStatus } from "./job_su
 import { ReviewDialog } from "./review_dialog";
 import "./job_tray.css";
 
-/** How often a list of recent jobs drops those that have become too old. */
+/** How often the list of recent jobs is checked for jobs that have become too old. */
 const EXPIRY_CHECK_INTERVAL_MS = 60_000;
 const MAX_JOBS = 12;
 const MAX_AGE_MS = 24 * 3_600_000;

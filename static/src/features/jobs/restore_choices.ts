@@ -1,4 +1,4 @@
-// What only the review of a restore has: its moment, and the znodes to leave out.
+// The parts of a review that only a restore has: the choice of the restore point, and of the znodes to leave out.
 import { html, nothing, type TemplateResult } from "lit";
 import { live } from "lit/directives/live.js";
 import type { Burst, Difference, Report } from "../../api/endpoints";
@@ -18,7 +18,7 @@ import { type Choose, NO_ANSWERS, type PlanParameters } from "./review_choices";
 const MAX_BURST_PATHS = 3;
 
 export class RestoreChoices {
-  /** The latest page of bursts stays available after one has been chosen. */
+  /** The last report that listed bursts. It is kept after the user has chosen one, so that they can choose again. */
   private log: Report | null = null;
   private enteredTime = "";
   private enteredExclusion = "";
@@ -45,7 +45,7 @@ export class RestoreChoices {
     if (report?.bursts) this.log = report;
   }
 
-  /** Asks for the moment while there is no plan. */
+  /** Renders the list of bursts and the time field, from which the user chooses a restore point. */
   renderMoments(): TemplateResult {
     const { bursts = [], has_earlier_bursts: hasEarlier } = this.log ?? {};
     const list = html`<fieldset class="choices review-bursts">
@@ -68,7 +68,7 @@ export class RestoreChoices {
     </button>`;
   }
 
-  /** Names the moment of a plan, and what may be wrong with it. */
+  /** Renders the time of a plan's restore point, with warnings if that point may not undo the whole accident. */
   renderMoment({ restore_point: restorePoint, before_missed_write: beforeMissedWrite }: Report): unknown {
     if (!restorePoint) return nothing;
     const { at, gaps = [], burst } = restorePoint;
@@ -113,11 +113,17 @@ export class RestoreChoices {
     return html`${this.renderTimeField()} ${exclusionField}`;
   }
 
-  /** Renders the checkbox of a row. That of a row which only groups others stands for the descendants of `path`. */
+  /**
+   * Renders the checkbox with which the user includes a row in the restore, or leaves it out.
+   *
+   * If `isGroup` is true, the row is only a heading for other rows. Its checkbox then applies to all descendants of
+   * `path`: clearing the one for /app/rules leaves out every path that begins with "/app/rules/".
+   */
   renderCheckbox(path: string, { status, differs = [], frequent }: Difference, isGroup: boolean): TemplateResult {
     const { delete_extra: deletes, exclude_frequent: excludesFrequent } = this.host.parameters;
     const pattern = isGroup ? joinPath(path, "*") : path;
-    // A newer subtree stays whole if any part of it is left out.
+    // If the user leaves out any part of a newer subtree, the backend keeps that whole subtree. Checking the box again
+    // must therefore remove every exclusion within the subtree.
     const isKeptWhole = status === "extra" && differs.includes("excluded");
     const others = this.excluded.filter((each) => !covers(each, pattern) && !(isKeptWhole && isInSubtree(path, each)));
     const isExcluded = others.length < this.excluded.length;
@@ -175,7 +181,7 @@ export class RestoreChoices {
   }
 }
 
-/** A final * in an excluded path stands for any rest. */
+/** Whether an exclusion matches a path. An exclusion that ends in * matches every path with that beginning. */
 function covers(excluded: string, path: string): boolean {
   return excluded === path || (excluded.endsWith("*") && path.startsWith(excluded.slice(0, -1)));
 }

@@ -1,4 +1,5 @@
-// The questions that a plan needs answered, and its other options. Each choice makes a new plan.
+// The questions that the user must answer before a plan can be applied, and the plan's other options. Each answer
+// starts a new dry run.
 import { html, nothing, type TemplateResult } from "lit";
 import { live } from "lit/directives/live.js";
 import type { Report } from "../../api/endpoints";
@@ -23,7 +24,10 @@ export interface PlanParameters {
   expose_data?: boolean;
   delete_extra?: boolean;
   include_changes?: boolean;
-  /** Without `before` and `at`, a restore undoes only a clean deletion. */
+  /**
+   * The restore point: the state just before the change with this ID, or at the time `at`. If neither is set, the
+   * backend undoes the deletion of `path` if that is unambiguous, and otherwise returns a list of bursts.
+   */
   before?: string;
   at?: number | null;
   bursts_before?: string;
@@ -34,7 +38,7 @@ export interface PlanParameters {
 
 export type Choose = (changes: Partial<PlanParameters>) => void;
 
-/** The answers about one moment do not apply to another, which has other differences. */
+/** Resets the answers when the user chooses another restore point, because other znodes differ at that point. */
 export const NO_ANSWERS: Partial<PlanParameters> = {
   existing: "fail",
   fallback_acl: "fail",
@@ -61,7 +65,10 @@ export interface Question {
   isOpen: boolean;
 }
 
-/** Returns the questions that the plan needs, and those that have been answered, so that the user can reconsider. */
+/**
+ * Returns the questions that the plan needs answered. Questions that already have an answer are included, so that the
+ * user can change it.
+ */
 export function listQuestions(
   operation: Operation,
   parameters: PlanParameters,

@@ -59,7 +59,7 @@ const VERBS: Record<Operation, string> = {
   restore: "Restore",
 };
 
-/** The first row with one of these statuses is selected, because it can destroy a value. */
+/** Until the user selects a row, the first row with one of these statuses is shown, because it can destroy a value. */
 const OVERWRITE_STATUSES = new Set(["overwrite", "conflict", "wider-acl"]);
 
 /** Shows what a copy, move, import, upload or restore would change, asks for the choices that it needs, and applies it. */
@@ -78,7 +78,10 @@ export class ReviewDialog extends Dialog {
   private unusedDryRun: Job | undefined;
 
   private readonly restore: RestoreChoices | null;
-  /** Only a restore creates no missing parents. `parent.exists` is null while the parent is loading. */
+  /**
+   * The parent of a restore's destination. A restore needs it to exist, whereas the other operations can create it.
+   * `parent.exists` is null while the parent is loading.
+   */
   private readonly parent = new ZnodeSubscription(this, () => (this.restore ? parentOf(this.destination) : ""));
   private readonly attempt = new Task(this, {
     args: () => [!this.restore || this.parent.exists, this.parameters, this.file] as const,
@@ -106,11 +109,15 @@ export class ReviewDialog extends Dialog {
     this.addEventListener("keydown", (event) => this.querySelector<JobReport>("zs-job-report")?.handleArrowKey(event));
   }
 
-  /** Returns the review of a dry run whose dialog is gone, or null if it is of another kind or cannot be applied. */
+  /**
+   * Reopens the review of a dry run whose dialog has been closed. Returns null if the dry run has no plan to apply, or
+   * belongs to an operation without a review, such as a deletion.
+   */
   static resume(dryRun: Job, file: File | undefined): ReviewDialog | null {
     const { plan, report } = dryRun;
     if (!plan || !report?.summary) return null;
-    // A query has only strings, whereas the job's parameters have their types.
+    // The parameters of an upload were sent in a query string, so the plan has them as strings. Take their typed values
+    // from the job instead.
     const entries = Object.entries(plan.parameters)
       .filter(([name]) => name !== "dry_run_id")
       .map(([name, value]) => [name, plan.needs_file ? (dryRun.parameters[name] ?? value) : value]);
@@ -150,7 +157,12 @@ export class ReviewDialog extends Dialog {
     return job?.state === "done" ? job : null;
   }
 
-  /** Moving a leaf does not need it. Besides its deletion, a plan counts each source znode under one status. */
+  /**
+   * Whether the user must type the source path to confirm. That applies to a move of more than one znode.
+   *
+   * The report counts each source znode under one status, such as "create", and a second time under "delete". So the
+   * number of source znodes is the sum of the counts without "delete" and "extra".
+   */
   private get needsTypedPath(): boolean {
     if (this.operation !== "move" || !this.dryRun) return false;
     const counts = Object.entries(this.dryRun.report?.counts ?? {});
@@ -177,7 +189,7 @@ export class ReviewDialog extends Dialog {
   private get canDelete(): boolean {
     // The page does not know the permissions on another cluster.
     if (this.parameters.cluster) return true;
-    // Like the import itself, its deletions skip /zookeeper.
+    // An import into / skips /zookeeper, and so do its deletions. That protected path is therefore no obstacle.
     const { paths } = this.services.permissions;
     return paths.allows("subtree.delete", this.destination) && !paths.listImportObstacles(this.destination).length;
   }
@@ -199,7 +211,8 @@ export class ReviewDialog extends Dialog {
     return this.form.render(fields, {
       label: button?.label ?? this.verb.split(" ")[0]!,
       destructive: button?.variant === "danger",
-      // Only a restore overwrites nothing at first, unless it has inherited that answer from an earlier plan.
+      // Focus the submit button only if pressing Enter cannot overwrite anything. That holds for a restore, unless the
+      // answer "overwrite" was carried over from an earlier plan.
       focus: this.restore && parameters.existing !== "overwrite" ? "submit" : "cancel",
       pendingLabel: this.isLoading ? "Loading…" : "",
     });
@@ -275,7 +288,7 @@ export class ReviewDialog extends Dialog {
     </details>`;
   }
 
-  /** The backend does not keep the file of a dry run, so another page must ask for it. */
+  /** Asks for the file again if the review was reopened after a page load. The backend does not keep uploaded files. */
   private renderFile(): TemplateResult | typeof nothing {
     if (!this.options.dryRun?.plan?.needs_file || this.options.file) return nothing;
     return html`<div class="payload">
@@ -341,7 +354,8 @@ export class ReviewDialog extends Dialog {
 
   private send(phase: JobPhase): Promise<Outcome<JobResponse>> {
     const confirmation = this.operation === "move" ? { confirm: this.parameters.path } : {};
-    // The consent to long lists also covers the plans that follow from the user's choices.
+    // If the user has agreed to list very many children, that also applies to the dry runs that their later answers
+    // start.
     const consent = this.dryRun?.parameters["list_all"] ? { list_all: true } : {};
     const parameters = { ...this.parameters, ...confirmation, ...consent, ...phase };
     return this.services.jobs.send(`/api/jobs/${this.operation}`, parameters, this.file);

@@ -22,7 +22,7 @@ const MISSING_MESSAGES: Record<string, string> = {
   unreadable: "This value cannot be shown, because it is redacted or Zooscope may not read it.",
 };
 
-/** What the new side is, by the status of the row. All others are waiting for a choice. */
+/** The caption of the new value, by the status of the row. A row with any other status is waiting for an answer. */
 const NEW_CAPTIONS: Record<string, string> = {
   create: "New",
   overwrite: "New",
@@ -95,7 +95,8 @@ export class ReviewValues extends AppComponent {
     if (!ok) return { error };
     const { old, new: next }: RowValues = value;
     const fromFile = next.source === "file" ? await this.readFile() : {};
-    // An extra znode keeps its value, which must not look removed.
+    // A znode that exists only at the destination is kept. Show its value on both sides, or the diff would look like a
+    // deletion.
     const kept = difference.status === "extra" ? { data: toSide(old).data } : {};
     return { old: toSide(old), new: { ...toSide(next), ...fromFile, ...kept } };
   }
