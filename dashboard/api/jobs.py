@@ -637,7 +637,7 @@ async def _find_delete_refusal(request: ApiRequest, restore_point: RestorePoint)
     if clusters.get_cluster(request).hidden:
         return "the cluster hides paths"
     # After a loss, the ensemble can use zxids again, so a czxid no longer tells when a znode was created.
-    return "a data loss followed this moment" if await has_lost_data(request, restore_point.at) else ""
+    return "the ensemble lost data after this time" if await has_lost_data(request, restore_point.at) else ""
 
 
 async def _find_restore_point(request: ApiRequest, body: RestoreRequest) -> FoundRestorePoint:

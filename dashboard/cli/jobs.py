@@ -56,11 +56,12 @@ WRITE_STATUSES = ("create", "overwrite", "delete")
 OBSTACLES = {
     "conflict": "Some znodes are in conflict. To keep them as they are, use --existing skip.",
     "no-acl": "Some ACLs cannot be copied. To choose one for those znodes, use --fallback-acl inherit or open.",
-    "wider-acl": "Some existing znodes may grant more afterward. Use --existing-acls apply to give them the source's "
-    "ACLs, or --existing-acls keep.",
-    "exposed": "Private data may get more readers. Use --expose-data, or leave those znodes out of a restore with "
-    "--exclude. Protecting the destination first helps only if the source's ACL is known, and the data is not for "
-    "admins only.",
+    "wider-acl": "The source's ACLs may grant more access than some existing znodes do now. Use --existing-acls apply "
+    "to set them anyway, or --existing-acls keep to keep the current ACLs.",
+    "exposed": "More clients may be able to read private data. Use --expose-data, or leave those znodes out of a "
+    "restore with "
+    "--exclude. You can also give the destination a stricter ACL first, unless the source's ACL is unknown or the "
+    "data is for admins only.",
 }
 
 UNDECIDED_OVERWRITE = "Some znodes differ. Use --existing overwrite to replace them, or --existing skip to keep them."
@@ -406,7 +407,9 @@ def transfer_options(default_existing: str) -> Callable[[Callable[..., None]], C
             function = click.option(flag, type=click.Choice(choices), help=summary)(function)
         summary = "Write private data even under an ACL that has more readers than the source's."
         function = click.option("--expose-data", is_flag=True, help=summary)(function)
-        summary = "For existing znodes: apply the source's ACL even if it grants more, or keep theirs."
+        summary = (
+            "For existing znodes: apply the source's ACL even if it grants more access, or keep their current ACL."
+        )
         function = click.option("--existing-acls", type=EXISTING_ACLS, help=summary)(function)
         summary = "For new znodes whose ACL cannot be copied: the parent's, or one that lets anyone read and modify."
         function = click.option("--fallback-acl", type=FALLBACK_ACLS, help=summary)(function)
@@ -421,7 +424,7 @@ def transfer_options(default_existing: str) -> Callable[[Callable[..., None]], C
 @click.argument("destination", type=ANY_LOCATION)
 @options.at
 @click.option("--delete", is_flag=True, help="Delete the znodes that exist only at the destination.")
-@click.option("--include-changes", is_flag=True, help="Also copy what changes at the source after the preview.")
+@click.option("--include-changes", is_flag=True, help="Also copy what changes at the source after the dry run.")
 @transfer_options("overwrite, but with --at, ask")
 def cp(
     source: Znode | ExportFile,
@@ -536,7 +539,10 @@ def _download_once(source: Znode, target: Path, **query: object) -> Json:
         for gap in gaps:
             note(gap)
         if "hidden_acls" in trailer:
-            note("Digests are hidden where Zooscope lacks ADMIN. Its own is hidden unless you may export /.")
+            note(
+                "Password digests are hidden on znodes where Zooscope lacks the ADMIN permission. Zooscope's own "
+                "digest is also hidden, unless you may export /."
+            )
         if gaps and target.exists():
             raise click.ClickException(f"The export is incomplete, so {target} was kept. Export to a new file instead.")
         files.move(Path(file.name), target)

@@ -20,7 +20,7 @@ from dashboard.cli.output import announce_cluster
     "--exclude",
     metavar="PATH",
     multiple=True,
-    help="Leave this znode as it is. A final * matches any rest of a path. Can be repeated.",
+    help="Leave this znode as it is. End it with * to match every path that begins that way. Can be repeated.",
 )
 @click.option("--exclude-frequent", is_flag=True, help="Leave the znodes that change often as they are.")
 @click.option(

@@ -87,7 +87,7 @@ def _write_bursts(api: Api, dry_run: Json) -> None:
         note(f"There are earlier bursts. To list them, {'answer 0 or ' if can_ask() else ''}run: {command}")
     for warning in report.get("warnings", ()):
         note(f"Warning: {warning}")
-    note("An earlier choice undoes the later ones too. To name a time, use --at.")
+    note("Choosing a burst also undoes every later change. To enter a time instead, use --at.")
 
 
 def write_alternatives(api: Api, dry_run: Json) -> None:
@@ -96,10 +96,11 @@ def write_alternatives(api: Api, dry_run: Json) -> None:
     if "bursts" in report:
         _write_bursts(api, dry_run)
     if burst := report.get("restore_point", {}).get("burst"):
-        note(f"Warning: This does not undo the changes just before that moment, from {format_burst(burst)}.")
+        note(f"Warning: These changes happened just before that time, and will not be undone: {format_burst(burst)}.")
         note(f"If they were part of the accident, run: {format_command(api, dry_run, before=burst['before'])}")
     if before := report.get("before_missed_write"):
-        note(f"A value was missed. For the state before that write, run: {format_command(api, dry_run, before=before)}")
+        command = format_command(api, dry_run, before=before)
+        note(f"The history lacks the value of a write. To restore to just before that write, run: {command}")
     for sentence in report.get("uncertain_acls", ()):
         note(f"Until an unknown time, {sentence}")
     if report.get("newer_count") and "delete_refusal" in report and not dry_run["parameters"]["delete_extra"]:
@@ -154,10 +155,10 @@ def ask_for_choice(dry_run: Json, name: str) -> str | bool:
         subject = format_count(counts["conflict"], "znode differs", "znodes differ")
         return "overwrite" if _ask(f"{subject}. Overwrite, or keep?", "overwrite", "keep") == "overwrite" else "skip"
     if name == "uncertain_acls":
-        return _ask("These ACLs may predate a secret. Apply them, or ignore them?", "apply", "ignore")
+        return _ask("These ACLs may be too open for the restored data. Apply them, or ignore them?", "apply", "ignore")
     if name == "existing_acls":
         subject = f"The new ACL of {format_count(counts['wider-acl'], 'znode')}"
-        return _ask(f"{subject} may grant more. Apply the new ACLs, or keep all existing ones?", "apply", "keep")
+        return _ask(f"{subject} may grant more access. Apply the new ACLs, or keep all existing ones?", "apply", "keep")
     return _ask(f"{_format_newer(dry_run)}. Keep, or delete?", "keep", "delete", default="keep") == "delete"
 
 

@@ -456,7 +456,7 @@ def _check_version(current: Json, version: int | None, hint: str = "") -> Json:
 @options.znode
 @version_option
 @click.option("-r", "--recursive", is_flag=True, help="Also delete descendants.")
-@click.option("--include-changes", is_flag=True, help="With -r, also delete what changes after the preview.")
+@click.option("--include-changes", is_flag=True, help="With -r, also delete what changes after the dry run.")
 @options.name
 @options.syntax
 @options.older_than

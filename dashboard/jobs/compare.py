@@ -222,7 +222,8 @@ class HistoryDiff:
             report.is_incomplete = True
             names = ", ".join(map(shorten, unknown[:MAX_NAMED_SUBTREES]))
             message += (
-                f" Unknown, because Zooscope could not read the subtree at the start or end time: {names}"
+                " Changes in these subtrees are unknown, because Zooscope could not read them at the start or end "
+                f"time: {names}"
                 f"{' and others' if len(unknown) > MAX_NAMED_SUBTREES else ''}."
             )
         return Outcome("done", message, report=report.serialize(*HISTORY_DIFF_STATUSES))

@@ -27,9 +27,10 @@ _WARNINGS: dict[Concern, str] = {
     "open": "Any client will be able to read and modify {znodes}.",
     "exceeds-parent": "The ACL of {znodes} grants more than the parent's. Check that this is intended: {acl}.",
     "wider-acl": "Overwriting {znodes} sets an ACL that may grant more than the current one: {acl}.",
-    "exposed": "The data of {znodes} may be private at the source, and get more readers under this ACL: {acl}.",
-    "unchanged": "The current ACL of {znodes} stays, and may be less strict than the source's, which is unavailable or "
-    "ignored.",
+    "exposed": "The data of {znodes} may be private at the source. More clients may be able to read it under this "
+    "ACL: {acl}.",
+    "unchanged": "The current ACL of {znodes} stays, because the source's ACL is unavailable or ignored. The current "
+    "ACL may be less strict.",
     "no-digest": "The ACL of {znodes} has a digest entry without a hash in base64: {acl}. If that is a password, it is "
     "stored in plain text, and its user is locked out. Replace it with the digest.",
 }

@@ -31,7 +31,8 @@ RESTRICTED_DATA_WARNING = (
 
 ARCHIVED_DATA_WARNING = (
     "This state is older than the complete history, and comes from the archive of rare changes. "
-    "Znodes and gaps may be missing. If the search for deleted znodes finds one, restore it separately."
+    "Some znodes may be missing from it, and periods without a recording may not be shown. If a znode is missing, "
+    "look for it in the search for deleted znodes, and restore it separately."
 )
 
 RESTORE_POINT_IS_AMBIGUOUS = ErrorInfo(
@@ -42,12 +43,12 @@ RESTORE_POINT_IS_AMBIGUOUS = ErrorInfo(
 
 ACLS_ARE_UNCERTAIN = ErrorInfo(
     "bad-acl",
-    "Some recorded ACLs were replaced at an unknown time, so they may predate a secret.",
-    "Review them, and then apply or ignore them.",
+    "Some recorded ACLs were replaced at an unknown time, so they may be too open for the restored data.",
+    "Review these ACLs, and then choose to apply or to ignore them.",
 )
 
 
-DELETE_REFUSAL_HINT = "Keep the newer znodes, and delete the wrong ones separately."
+DELETE_REFUSAL_HINT = "Restore without deleting, and then delete the unwanted znodes separately."
 
 
 class FrequentZnodes:
@@ -125,7 +126,7 @@ class Restore(Transfer):
         # can fail before that, while it is queued, and its message needs the restore point.
         if context.approved is not None:
             self._report.fields["restore_point"] = context.approved["restore_point"]
-        self._applier.conflict_hint = "Review a new plan, which can leave out what keeps changing."
+        self._applier.conflict_hint = "Review the restore again. You can then leave out the znodes that keep changing."
         self._is_in_place = destination == source.path
         self._excluded = frozenset(excluded)
         self._excluded_prefixes = tuple(path[:-1] for path in excluded if path.endswith("*"))
@@ -152,7 +153,7 @@ class Restore(Transfer):
         return FrequentZnodes(msgspec.convert(changes, FrequentChanges), self._restore_point.at)
 
     def format_progress(self) -> str:
-        return super().format_progress() if "restore_point" in self._report.fields else "No moment was specified"
+        return super().format_progress() if "restore_point" in self._report.fields else "No time was chosen"
 
     async def _plan(self) -> str:
         # Keep the report even if the dry run fails, because it lists the other restore points that the user can choose.
@@ -172,13 +173,13 @@ class Restore(Transfer):
             self._warnings.messages.append(ARCHIVED_DATA_WARNING)
         if self._reused_name_count:
             self._warnings.messages.append(
-                f"This leaves out {format_znodes(self._reused_name_count)} whose sequence number now belongs to a "
-                "newer znode. To get the old data, restore to another path."
+                f"This leaves out {format_znodes(self._reused_name_count)} whose name and sequence number now belong "
+                "to a different, newer znode. To get the old data, restore to another path."
             )
         if self._left_out_acl_count:
             self._warnings.messages.append(
-                f"The ACL of {format_znodes(self._left_out_acl_count)} that this leaves out has changed too, and stays "
-                "as it is. If it is wrong, set it separately."
+                f"The ACL of {format_znodes(self._left_out_acl_count)} that the restore leaves out has changed too, "
+                "and will not be restored. If the current ACL is wrong, set it separately."
             )
         fields = {
             "before_missed_write": source.before_missed_write,
@@ -192,15 +193,15 @@ class Restore(Transfer):
 
     async def _find_delete_refusal(self) -> str:
         if not self._is_in_place:
-            return "this restores to another path"
+            return "the subtree is restored to another path"
         if self._restore_point.gaps:
-            return "this moment is in a gap of the history, unlike a time just before that gap"
+            return "the history has a gap at this time. To delete them, choose a time just before the gap"
         if await self._context.client.count_unrestorable([]) is None:
             return "this history is not being recorded"
         return ""
 
     def _format_delete_refusal(self) -> str:
-        reason = "this moment comes from the archive" if self._source.is_archived else self._delete_refusal
+        reason = "this time is older than the complete history" if self._source.is_archived else self._delete_refusal
         return reason and f"Newer znodes cannot be deleted, because {reason}."
 
     async def _iterate_pairs(self) -> AsyncIterator[tuple[ZnodeItem | None, ZnodeItem | None]]:
@@ -246,7 +247,7 @@ class Restore(Transfer):
         may_be_left_out = target is not None and not source.is_child_count_unknown
         if source.unreadable and source.kind != "ephemeral" and not (is_excluded and may_be_left_out):
             missing = f"the history lacks the value of {abbreviate(path, MAX_NAMED_PATH_CHARACTERS)}"
-            missing += ", and that znode is not left out" if may_be_left_out else ""
+            missing += ". To delete them anyway, leave that znode out of the restore" if may_be_left_out else ""
             self._delete_refusal = self._delete_refusal or missing
         return ZnodeItem(source.path, is_excluded=True, is_frequent=source.is_frequent) if is_excluded else source
 
@@ -344,7 +345,7 @@ class Restore(Transfer):
         await super()._apply()
         if count := self._report.counts["rewritten"]:
             self._summary.notes += (
-                f" This keeps the data that was written to {format_znodes(count)} after the preview"
+                f" This keeps the data that was written to {format_znodes(count)} after the dry run"
                 f"{self._name_znodes('rewritten')}."
             )
 
@@ -377,6 +378,7 @@ class Restore(Transfer):
         notes = super()._format_notes()
         for start_ms, end_ms in self._restore_point.gaps:
             notes += (
-                f" The state may have changed unseen in the gap from {format_utc(start_ms)} to {format_utc(end_ms)}."
+                f" Changes may be missing, because the history has a gap from {format_utc(start_ms)} to "
+                f"{format_utc(end_ms)}."
             )
         return notes

@@ -319,9 +319,10 @@ PLAN_VERBS = {
 UNDECIDED_STATUSES = ("conflict", "no-acl", "wider-acl", "exposed")
 
 EXPOSURE_HINTS: dict[Exposure, str] = {
-    "wider-acl": "Choose whether to apply the source's ACLs, or to keep those of existing znodes (existing_acls).",
-    "exposed": "Choose to expose the data (expose_data), or leave those znodes out of a restore (exclude). Protecting "
-    "the destination first helps only if the source's ACL is known, and the data is not for admins only.",
+    "wider-acl": "Choose whether existing znodes get the source's ACLs, or keep their current ACLs (existing_acls).",
+    "exposed": "Choose to expose the data (expose_data), or leave those znodes out of a restore (exclude). You can "
+    "also give the destination a stricter ACL first, unless the source's ACL is unknown or the data is for admins "
+    "only.",
 }
 
 FALLBACK_ACL_HINT = (
@@ -349,11 +350,11 @@ SKIP_REASON_LABELS = {
     "not-cached": "missing from the last known state",
     "pending": "not fetched yet",
     "overwritten": "changed before Zooscope could read the value",
-    "over-budget": "over the baseline budget",
+    "over-budget": "too large for the history's disk budget",
     "expired": "expired by retention",
     "dropped": "dropped under load",
     "was-redacted": "redacted at the time",
-    "was-unreadable": "unknown with any descendants, because Zooscope could not read them at the time",
+    "was-unreadable": "unreadable at the time, so that any descendants are unknown too",
 }
 
 
@@ -885,7 +886,8 @@ class Transfer(SubtreeOperation):
         reason = (
             self._source.hidden_acl_reason
             if is_hidden
-            else f"{permission_reason} at the source (on / for Zooscope's own, between clusters)"
+            else f"{permission_reason} at the source. To copy Zooscope's own digest to another cluster, you need that "
+            "permission on /"
         )
         return ErrorInfo(code, format_uncopyable_acls(count, reason), FALLBACK_ACL_HINT)
 

@@ -50,6 +50,6 @@ async def list_growth_warnings(client: BridgeClient, added_bytes: int) -> list[s
         return []
     return [
         f"This adds {added_bytes / 1e6:,.0f} MB to a tree with {'at least ' if tree.is_lower_bound else ''}"
-        f"{tree.bytes / 1e6:,.0f} MB of data. Every server keeps all data in its heap, and large values twice for a "
-        "while. Check that each has enough free heap."
+        f"{tree.bytes / 1e6:,.0f} MB of data. Every server keeps all data in its heap, and for a while holds a second "
+        "copy of newly written values. Check that each server has enough free heap."
     ]

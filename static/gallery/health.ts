@@ -41,7 +41,7 @@ export const PROBLEMS = {
       "rpc-gateway-4 owns 12,000 ephemeral znodes, for example under `/dubbo`. When the session ends, " +
       "ZooKeeper writes all their paths into one transaction of 2,474,639 bytes.",
     impact:
-      "If the session ends past the limit, followers reject the transaction and the ensemble loses its " +
+      "If the session ends while it is over the limit, followers reject the transaction that closes it, and the ensemble loses its " +
       "quorum. Servers that have logged it fail to start. A standalone server fails only at its next " +
       "restart.",
     remedy:

@@ -83,7 +83,7 @@ def test_counter_is_kept_by_choice(operator: Page, client: KazooClient, root: st
     for value in range(1001, 1013):
         client.set(f"{root}/2", b"%d" % value)
     dialog = choose_action(operator, root, "Restore…")
-    expect(dialog).to_contain_text("Frequently repeated changes")
+    expect(dialog).to_contain_text("Changes that repeat often")
     dialog.get_by_role("button", name="1 deletion").click()
     expect(dialog.locator(".report li").last).to_contain_text("changes often")
     dialog.get_by_role("button", name=f"{root}/2").click()

@@ -43,8 +43,8 @@ MAX_COMMANDS = 8
 # restore refuses to expose it.
 CIRCUMSTANCES = {
     "restart": None,
-    "eviction": "comes from the archive",
-    "gap": "unseen in the gap|recorded no history",
+    "eviction": "older than the complete history",
+    "gap": "the history has a gap|recorded no history",
 }
 
 # The options that an error can ask for, with the user's answer.
@@ -89,7 +89,7 @@ def undo(cli: Client, root: str, earlier: float, *, starts_with_time: bool, over
         bursts = re.findall(r"^\d+\. (\S+) .*\n.*\n.*?zooscope (.*)", output, re.MULTILINE)
         choices = [offer for at, offer in sorted(bursts) if datetime.fromisoformat(at).timestamp() > earlier]
         # A burst from before the accident is the last good deploy.
-        offers = re.findall(r"(?:This does not undo .*?from (\S+) .*\n.*)?run: .*?zooscope (.*)", output)[::-1]
+        offers = re.findall(r"(?:will not be undone: (\S+) .*\n.*)?run: .*?zooscope (.*)", output)[::-1]
         declined = "--existing skip" if overwrites else "--existing overwrite"
         choices += [
             # The user leaves out the heartbeat beforehand.

@@ -24,7 +24,7 @@ from zkbridge.protocol.problems import Problem
 # The snippets have no `addauth`, because a placeholder would work as a password and lock the application out.
 _ZKCLI_STEPS = (
     "Connect `zkCli.sh` without a chroot, and run `addauth` for each user that needs access, including Zooscope's. "
-    "`setAcl -R` gives the whole subtree to those users alone. Paths with unusual characters get no command."
+    "`setAcl -R` gives the whole subtree to those users alone. No command is shown for a path with unusual characters."
 )
 
 WORLD_WRITABLE = Check(

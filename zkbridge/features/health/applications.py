@@ -45,7 +45,7 @@ APPLICATION_UNREADABLE = Check(
     "application-unreadable",
     "Access to applications",
     "znode",
-    impact="Zooscope cannot notice a failure there. The applications themselves may be working.",
+    impact="Zooscope cannot notice a failure of these applications. The applications themselves may be working.",
     remedy="Give Zooscope read access again, or check its credentials. If this is intended, dismiss the problem.",
     pending_ms=15_000,
     recovery_ms=10_000,
@@ -58,7 +58,7 @@ _OUTAGE_EFFECTS = {
     "election": "No leader can be elected, and the current one may step down.",
     "lock": "Locks cannot be acquired or released, and their holders cannot be sure that they still hold them.",
 }
-_MEMBERSHIP_OUTAGE_EFFECT = "Members cannot join, and clients do not learn of those that fail."
+_MEMBERSHIP_OUTAGE_EFFECT = "Members cannot join, and clients are not told when a member fails."
 _MAX_NAMED_APPLICATIONS = 5
 
 # Long enough to learn why a session has ended, and for the pending period after that.

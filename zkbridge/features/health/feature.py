@@ -285,7 +285,8 @@ class HealthFeature:
         if not problem.is_dismissible:
             raise CommandError(
                 "invalid-state",
-                "The problem cannot be dismissed, because its check can tell whether it persists.",
+                "The problem cannot be dismissed, because Zooscope can still check it, and will resolve it once it "
+                "has ended.",
                 "Follow its remedy, or silence it.",
             )
         if request.members is not None and not set(problem.members) <= set(request.members):

@@ -31,7 +31,7 @@ from zkbridge.runtime.context import Context
 
 CATCHING_UP_REASON = "Zooscope's copy of the tree is catching up."
 UNREADABLE_PATH_REASON = "Zooscope may not read the rule's znode, or one of its ancestors."
-ONE_SHOT_REASON = "Only a running Zooscope notices changes."
+ONE_SHOT_REASON = "This rule watches for changes over time, so a one-time check cannot evaluate it."
 
 # Even with ``clear_for = 0``, a problem must last until the next evaluation, and long enough to be sent.
 MIN_OCCURRENCE_MS = 3_000

@@ -101,7 +101,7 @@ _HINTS = {
     SLOW_FSYNC: "No fsync was recorded: there were no writes, or `forceSync=no` is set.",
     JVM_PAUSES: "Set `jvm.pause.monitor=true` in zoo.cfg.",
 }
-_NO_MAXIMUM = "The metrics provider reports no maximum, so this needs a minute of observation."
+_NO_MAXIMUM = "The metrics provider reports no maximum, so this check needs a minute of observation."
 _MIN_OBSERVATION_MS = 60_000
 
 

@@ -97,7 +97,10 @@ CLIENT_CERTIFICATE_EXPIRY = Check(
 )
 
 _NO_TLS = "Zooscope does not connect with TLS. To check the certificate, use the secure client port and set `tls`."
-_NO_PURGE_YET = f"No purge has been observed yet. Ruling one out takes {MAX_PURGE_INTERVAL_MS // HOUR_MS} hours."
+_NO_PURGE_YET = (
+    "Zooscope has not seen a purge of old snapshots and logs yet. To be sure that there is none, it must watch for "
+    f"{MAX_PURGE_INTERVAL_MS // HOUR_MS} hours."
+)
 
 
 class ZxidMonitor:

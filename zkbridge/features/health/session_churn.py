@@ -168,7 +168,7 @@ class SessionChurnMonitor:
         for host, count in Counter(host for _, host in self._ended_hosts).most_common(1):
             if count >= MIN_SAMPLED_SESSIONS and 2 * count > len(self._ended_hosts):
                 client = sanitize_name(host)
-                message += f" Most of those that Zooscope saw came from `{client}`."
+                message += f" Most of the ended sessions that Zooscope saw came from `{client}`."
         return SESSION_CHURN.build_problem(
             "warning", ENSEMBLE, message, subject_name=client, measurement=Measurement(ended, "per-minute")
         )

@@ -31,17 +31,18 @@ CHILD_LIMIT = Check(
     "child-limit",
     "Limit of children",
     "znode",
-    impact="Past `mirror_max_children`, Zooscope's next reload of the tree stops the history, undo and the alerts on "
-    "znodes.",
-    remedy="Delete the children that are no longer needed. Otherwise make sure that the servers have that much free "
-    "heap, then raise `mirror_max_children`, and restart Zooscope.",
+    impact="If the znode has more children than `mirror_max_children` when Zooscope next reloads the tree, Zooscope "
+    "switches to on-demand mode. That stops the history, undo and the alerts on znodes.",
+    remedy="Delete the children that are no longer needed. Otherwise make sure that the servers have enough free heap "
+    "to list the children, then raise `mirror_max_children`, and restart Zooscope.",
 )
 
 SESSION_CLOSE_SIZE = Check(
     "session-close-size",
     "Session close size",
     "session",
-    impact="If the session ends past the limit, followers reject the transaction and the ensemble loses its quorum. "
+    impact="If the session ends while it is over the limit, followers reject the transaction that closes it, and the "
+    "ensemble loses its quorum. "
     "Servers that have logged it fail to start. A standalone server fails only at its next restart.",
     remedy="Do not restart this client or expire its session. Delete its ephemeral znodes in batches first. Otherwise "
     "set this on all servers with a rolling restart, and then `close_session_txn = false` in Zooscope:",

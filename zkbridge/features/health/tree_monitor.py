@@ -73,7 +73,10 @@ READ_ONLY_REASON = "The server is in read-only mode, so its tree may be out of d
 NO_ROOT_REASON = "The chroot does not exist."
 UNREADABLE_ROOT_REASON = "An ACL keeps Zooscope from reading `/`. Give it credentials (`digest_file` or `sasl`)."
 DENIED_ROOT_REASON = "An ACL keeps Zooscope from reading `/`. Its credentials may be wrong."
-HIDDEN_REASON = "Znodes under the `hidden` paths are not checked. Add a private cluster entry that hides none."
+HIDDEN_REASON = (
+    "Znodes under the `hidden` paths are not checked. To check them, add a second, private cluster entry without "
+    "`hidden`."
+)
 UNREADABLE_REASON = (
     "Some znodes are unreadable. Give Zooscope credentials (`digest_file` or `sasl`) that can read them."
 )
@@ -295,7 +298,7 @@ class TreeMonitor:
             unit="count",
             limit=SEQUENCE_LIMIT,
             describe=lambda path, number: (
-                f"has used {number:,} sequence numbers. Every child that is created uses one."
+                f"has used {number:,} sequence numbers. Every child that is created uses one number."
             ),
             now_ms=now_ms,
         )

@@ -143,7 +143,7 @@ class ProcessClient:
 
     def report_unsupported_processor(self) -> None:
         consequence = (
-            "Until then, znodes that were recorded earlier do not expire, and are not purged if you hide them."
+            "Until then, the znodes that are already in the history do not expire, and are not purged if you hide them."
         )
         self.report_failure(NO_AVX2_REASON, f"{NO_AVX2_HINT} {consequence}")
 

@@ -198,15 +198,19 @@ class HistoryCommands:
         )
         if result.is_incomplete and not request.include_archive:
             message = "This state is older than the complete history."
-            hint = "Choose a later one. Older changes that the history still lists can only be reverted or restored."
+            hint = (
+                "Choose a later time. For an earlier time, only rare changes are kept. You can revert or restore "
+                "those changes, but not read the whole subtree."
+            )
             raise CommandError("no-recording", message, hint)
         if ancestor := result.unreadable_ancestor:
             message = (
                 f"This state is unknown, because Zooscope could not read {abbreviate_path(ancestor)} at that time."
             )
             hint = (
-                "Choose a time before or after that period, which the history of the znode shows. If the period has no "
-                "beginning, an upgrade may have erased that past: see 'zooscope docs upgrades'."
+                "The znode's history shows when it was unreadable. Choose a time before or after that period. If the "
+                "history does not show when the period began, an upgrade may have erased the earlier changes: see "
+                "'zooscope docs upgrades'."
             )
             raise CommandError("no-recording", message, hint)
         znodes = [znode for znode in result.znodes if not self._hidden.hides(znode.path)]

@@ -58,11 +58,14 @@ FREQUENT_LEAD_MS = 1_200_000
 MAX_RECHECKED_ZNODES = 2_000
 
 ROUTINE_WARNING = (
-    "Frequently repeated changes, such as a counter's, are not listed. If the accident is missing or began earlier, "
-    "name a time."
+    "Changes that repeat often, such as the writes to a counter, are not listed. If the accident is not in the list, "
+    "or began earlier, enter a time instead."
 )
-TRUNCATED_WARNING = "This list is cut, because there are too many changes. To undo earlier ones, name a time."
-UNCHECKED_ACLS_WARNING = "There are too many znodes to check for ACL changes. To undo those, name a time."
+TRUNCATED_WARNING = "There are too many changes to list them all. To undo an earlier change, enter a time."
+UNCHECKED_ACLS_WARNING = (
+    "This subtree has too many znodes to check them all, so ACL changes may be missing from the list. To undo an ACL "
+    "change that is not listed, enter a time."
+)
 
 
 class RestorePointCommands:

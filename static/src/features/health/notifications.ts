@@ -48,7 +48,8 @@ export class Notifications extends AppComponent {
     </p>`;
     if (heartbeat) items.push(this.renderReceiver("Heartbeat URL", heartbeat, false));
     if (sender === "another") notes.push("Another Zooscope instance sends the notifications.");
-    if (sender === "unknown") notes.push("No sender is elected, so notifications may arrive more than once.");
+    if (sender === "unknown")
+      notes.push("No bridge is elected to send notifications, so they may arrive more than once.");
     const bridges = this.view.unreachableBridges.join(", ");
     const bridgeWarning = html`<b>Bridge down: ${bridges}.</b> If the last bridge also fails, this cluster is not
       monitored and no notifications are sent.`;
@@ -97,8 +98,8 @@ export class Notifications extends AppComponent {
     const { severity, description, receivers = [] } = rule;
     const editButton = this.renderButton("Edit…", name, () => openRuleDialog(this.services, name));
     const summary = html`${capitalize(severity)} if ${renderMessage(description)}.
-    ${rule.has_lost_receivers ? html`<b>Its receivers have been removed, so the routes apply.</b>` : nothing} Notifies
-    ${escapeInvisible(receivers.join(", ")) || "nobody"}.`;
+    ${rule.has_lost_receivers ? html`<b>The receivers that this rule names have been removed, so the routes choose its receivers.</b>` : nothing}
+    Notifies ${escapeInvisible(receivers.join(", ")) || "nobody"}.`;
     return html`<li>
       <p class="health-item-header"><b>${escapeInvisible(name)}</b> ${rule.is_configured ? nothing : editButton}</p>
       <p class="health-note">

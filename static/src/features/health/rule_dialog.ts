@@ -51,7 +51,7 @@ const RECOVERY_FIELD: Field = {
 
 const QUIET_PERIOD_FIELD: Field = {
   ...RECOVERY_FIELD,
-  hint: "Fires at once, and resolves after this long without a change. Further changes send nothing meanwhile.",
+  hint: "The rule fires at once, and resolves after this long without a change. Until then, further changes send no notification.",
 };
 
 const CLEAR_FIELD: Field = { key: "clear", type: "number", label: "Clears at", is_optional: true };
@@ -258,7 +258,7 @@ export class RuleDialog extends Dialog {
     return html`<fieldset class="choices">
       <legend>Receivers</legend>
       ${checkboxes}
-      <p class="field-message">${selected.length ? nothing : "With none selected, the routes decide."}</p>
+      <p class="field-message">${selected.length ? nothing : "If you select none, the routes choose the receivers."}</p>
     </fieldset>`;
   }
 

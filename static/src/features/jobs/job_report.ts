@@ -73,7 +73,7 @@ const DIFFERENCE_STATUSES: Record<string, { sign: string; label: string; applied
   delete: { sign: "−", label: "to delete", appliedLabel: "deleted" },
   overwrite: { sign: "~", label: "to overwrite", appliedLabel: "overwritten" },
   different: { sign: "≠", label: "different, but kept" },
-  rewritten: { sign: "≠", label: "written since the preview, and kept" },
+  rewritten: { sign: "≠", label: "written since the dry run, and kept" },
   create: { sign: "+", label: "to create", appliedLabel: "created" },
   changed: { sign: "~", label: "changed" },
   created: { sign: "+", label: "created" },

@@ -49,7 +49,7 @@ export class RestoreChoices {
   renderMoments(): TemplateResult {
     const { bursts = [], has_earlier_bursts: hasEarlier } = this.log ?? {};
     const list = html`<fieldset class="choices review-bursts">
-      <legend>Restore to just before which changes? An earlier choice undoes the later ones too.</legend>
+      <legend>Restore to just before which changes? All later changes are undone too.</legend>
       ${bursts.map((burst) => this.renderBurst(burst))}
     </fieldset>`;
     const pages = html`<p class="review-pages">
@@ -76,13 +76,20 @@ export class RestoreChoices {
       note("unknown", html`${text} ${renderLink(label, () => this.chooseChange(before))}`);
     const notes = gaps.map((gap) => {
       const period = gap.map((timeMs) => formatTimestamp(Number(timeMs))).join(" to ");
-      return note("unknown", `The state may have changed unseen in the gap from ${period}.`);
+      return note("unknown", `Changes may be missing, because the history has a gap from ${period}.`);
     });
     if (burst) {
-      const text = `This does not undo the ${formatBurst(burst)} just before, from ${this.formatTime(burst.at)}.`;
+      const text = `${formatBurst(burst)} happened just before this time, starting at ${this.formatTime(burst.at)}, and will not be undone.`;
       notes.push(offer(text, "Undo those changes too", burst.before));
     }
-    if (beforeMissedWrite) notes.push(offer("A value was missed.", "Go back to before that write", beforeMissedWrite));
+    if (beforeMissedWrite)
+      notes.push(
+        offer(
+          "The history lacks the value of a write, so that znode cannot be restored.",
+          "Restore to just before that write",
+          beforeMissedWrite,
+        ),
+      );
     const showLog = () => this.listBursts(this.host.parameters.bursts_before ?? "");
     return html`<p class="review-moment">
         This restores the state of <b>${this.formatTime(at)}</b>.
@@ -133,7 +140,7 @@ export class RestoreChoices {
       type="checkbox"
       class="review-include"
       aria-label="${status === "delete" || isKeptWhole ? "Delete" : "Restore"} ${isGroup ? "the znodes under " : ""}${truncateName(path)}"
-      data-tooltip="Clear this to leave it as it is"
+      data-tooltip="Clear this checkbox to leave the znode unchanged"
       .checked=${live(!isExcluded)}
       @change=${() => (isExcluded ? this.choose({ exclude: others }) : this.exclude([pattern]))}
     />`;
@@ -168,7 +175,7 @@ export class RestoreChoices {
       value: this.enteredTime,
       hint: this.hasUnusedTime
         ? renderLink("Preview this time", preview)
-        : `To restore to another moment, in ${zoneName(this.host.view.serverNow)}.`,
+        : `Enter a time in ${zoneName(this.host.view.serverNow)} to restore the state at that time.`,
       onInput: (value) => {
         this.enteredTime = value;
         this.host.requestUpdate();

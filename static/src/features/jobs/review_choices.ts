@@ -83,7 +83,7 @@ export function listQuestions(
       uncertainAcls,
       {
         parameter: "uncertain_acls",
-        text: "These ACLs were replaced at an unknown time, so they may predate a secret",
+        text: "These ACLs were replaced at an unknown time, and may be too open for the restored data",
         answers: { "Restore them": "apply", "Ignore them": "ignore" },
         details: uncertainAcls,
       },
@@ -110,7 +110,7 @@ export function listQuestions(
       counts["wider-acl"],
       {
         parameter: "existing_acls",
-        text: `The new ACL of ${some("wider-acl")} may grant more`,
+        text: `The new ACL of ${some("wider-acl")} may grant more access`,
         answers: { "Apply the new ACLs": "apply", "Leave all existing ACLs": "keep" },
       },
     ],
@@ -118,7 +118,7 @@ export function listQuestions(
       counts["exposed"],
       {
         parameter: "expose_data",
-        text: `The private data of ${some("exposed")} may get more readers`,
+        text: `More clients may be able to read the private data of ${some("exposed")}`,
         answers: { "Expose it": true },
       },
     ],

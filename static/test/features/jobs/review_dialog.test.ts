@@ -28,8 +28,8 @@ it("names a gap, and offers the moment before a missed write", async () => {
     restore_point: { ...RESTORE_POINT, gaps: [[1, 2]] },
     before_missed_write: "7-0",
   });
-  expect(page.text()).toContain("changed unseen in the gap");
-  await page.click("Go back to before that write");
+  expect(page.text()).toContain("the history has a gap");
+  await page.click("Restore to just before that write");
   expect(requests.at(-1)).toMatchObject({ before: "7-0", dry_run: true });
 });
 
@@ -67,7 +67,7 @@ it("asks about differing znodes without an error, and forgets the answer for ano
   expect([canSubmit(), page.texts('[role="alert"]')]).toEqual([false, []]);
   await page.choose("overwrite");
   expect(requests.at(-1)).toMatchObject({ existing: "overwrite", dry_run: true });
-  await page.click("Go back to before that write");
+  await page.click("Restore to just before that write");
   expect(requests.at(-1)).toMatchObject({ existing: "fail", before: "7-0" });
 });
 
@@ -108,7 +108,7 @@ it("keeps newer znodes by default, and forgets their deletion for another moment
   expect([page.find<HTMLInputElement>('[name="delete_extra"]').checked, canSubmit()]).toEqual([true, true]);
   await page.choose("true");
   expect(requests.at(-1)).toMatchObject({ delete_extra: true });
-  await page.click("Go back to before that write");
+  await page.click("Restore to just before that write");
   expect(requests.at(-1)).toMatchObject({ delete_extra: false });
 });
 

@@ -115,7 +115,7 @@ def test_terminal_asks_about_secrets_wider_access_and_newer_znodes(cli: Client, 
     try:
         for question, answer in (
             ("Overwrite, or keep?", "overwrite"),
-            ("predate a secret", "apply"),
+            ("too open for the restored data", "apply"),
             ("Apply the new ACLs", "apply"),
             ("1 znode is newer", "delete"),
             ("Apply this", "y"),

@@ -238,7 +238,7 @@ def test_data_directory_growth_is_reported_until_autopurge_is_enabled(
     # The logs are sparse files, so they use little disk space.
     ensemble = make_ensemble(1, snapCount="4", preAllocSize="65536", **{"autopurge.purgeInterval": "0"})
     with HealthObserver(ensemble.hosts) as observer:
-        observer.wait_until_skipped("data-directory-growth", "No purge")
+        observer.wait_until_skipped("data-directory-growth", "Zooscope has not seen a purge")
         with ensemble.client() as client:
             wait_for(
                 "there are many snapshots",

@@ -85,7 +85,7 @@ def test_history_follows_a_restore_into_a_later_epoch(make_ensemble: Factory, tm
         differences = cli.text(f"diff /app --since {before}", 1).splitlines()
         assert {line.split("\t")[1] for line in differences} == {*saved, "/app/new"}
         assert cli.text(f"get /app/changed --raw --at {before}") == "lost"
-        assert b"a data loss followed" in cli.run(f"restore /app --at {before} --delete -y").stderr
+        assert b"lost data after this time" in cli.run(f"restore /app --at {before} --delete -y").stderr
 
 
 def test_wiped_server_that_overtakes_the_history_does_not_alter_its_past(
