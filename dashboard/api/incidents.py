@@ -17,7 +17,7 @@ from dashboard.core.errors import RequestError, make_error
 from zkbridge.protocol import calls
 from zkbridge.protocol.charts import ReadCharts
 from zkbridge.protocol.events import (
-    BURST_KINDS,
+    CHANGE_SUMMARY_KINDS,
     ENSEMBLE_KINDS,
     MAX_EVENTS_PER_PAGE,
     ZOOSCOPE_KINDS,
@@ -41,7 +41,7 @@ MARGIN_MS = 60_000
 # Coarse charts extend this many of their steps further.
 MARGIN_STEPS = 6
 
-KINDS_WITHOUT_BURSTS = [kind for kind in get_args(EventKind) if kind not in BURST_KINDS]
+KINDS_WITHOUT_BURSTS = [kind for kind in get_args(EventKind) if kind not in CHANGE_SUMMARY_KINDS]
 
 
 @router.get("", summary="List incidents, newest first")

@@ -95,19 +95,19 @@ def _run(source: Source, output: Path, keep_count: int | None, metrics_file: Pat
             for warning in warnings:
                 print(f"Warning: {warning}", file=sys.stderr)
             if backup.protects:
-                print(_explain_protection(backup, output), file=sys.stderr)
+                print(_explain_pinning(backup, output), file=sys.stderr)
         finally:
             _write_metrics(metrics_file, source.name, output, has_succeeded)
     return 0 if has_succeeded else EXIT_PROBLEMS
 
 
-def _explain_protection(backup: Manifest, output: Path) -> str:
-    protected = (other for other in list_manifests(output, backup.zookeeper) if other.name in backup.protects)
+def _explain_pinning(backup: Manifest, output: Path) -> str:
+    pinned = (other for other in list_manifests(output, backup.zookeeper) if other.name in backup.protects)
     lines = [
         f"ZooKeeper may have lost data. The new backup was saved, with {backup.znode_count:,} znodes at zxid "
-        f"{backup.zxid}. These backups are protected, because a later one had a lower zxid, older znodes or under "
-        "half as many, or could not be compared:",
-        *(f"  {output / other.name}: {other.znode_count:,} znodes at zxid {other.zxid}" for other in protected),
+        f"{backup.zxid}. These backups are pinned, so that --keep does not delete them. A later backup had a lower "
+        "zxid, older znodes or under half as many znodes, or could not be compared with them:",
+        *(f"  {output / other.name}: {other.znode_count:,} znodes at zxid {other.zxid}" for other in pinned),
         "If data was lost, restore one of them (see 'zooscope docs backups'). Every run fails until you rename them, "
         "which keeps them forever, or remove them.",
     ]

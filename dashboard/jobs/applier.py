@@ -249,7 +249,7 @@ class Applier:
             writes = [write for index, write in enumerate(writes) if index != result.failed[0].index]
         return []
 
-    async def finish_protected(self, writes: Sequence[Write]) -> None:
+    async def finish_early_data(self, writes: Sequence[Write]) -> None:
         """After a failure, still write the data of the znodes that already have their new ACL.
 
         That ACL may not allow Zooscope to write the data in a later job. A znode that has changed since the dry run is

@@ -45,7 +45,7 @@ class TreeWriter:
         # The ACL changes that must be applied first, each with a temporary entry, and the data that is written to those
         # znodes next. Both lists are sent before `_batch`.
         self._early_acls: list[Write] = []
-        self._protected_data: list[Write] = []
+        self._early_data: list[Write] = []
         # The other ACL changes, and the writes whose temporary entry must be removed. Each waits in `_waiting_acls`
         # until the traversal has left its znode's subtree. It then moves to `_due_acls`, which is sent after `_batch`.
         self._waiting_acls: list[Write] = []
@@ -95,7 +95,7 @@ class TreeWriter:
         change = writes[-1]
         if len(writes) > 1:
             change, data = _swap(*writes)
-            self._protected_data.append(data)
+            self._early_data.append(data)
         # The temporary entry can be for the bridge's IP address, and then applies to every client on that host. It
         # therefore grants READ only if the bridge needs to list the znode's children.
         change = replace(change, op=replace(change.op, temporary_perms="crwa" if has_children else "wa"))
@@ -120,10 +120,10 @@ class TreeWriter:
     async def _flush(self) -> None:
         try:
             await self._applier.write(self._early_acls)
-            for writes in self._split(self._protected_data):
+            for writes in self._split(self._early_data):
                 await self._applier.write(writes)
         except JobFailedError:
-            await self._applier.finish_protected(self._protected_data)
+            await self._applier.finish_early_data(self._early_data)
             raise
         for writes in self._split(self._batch):
             if not self._list_acl_changes():
@@ -134,7 +134,7 @@ class TreeWriter:
         await self._applier.remove_temporary_acls([due.op.path for due in self._due_acls if due.op.temporary_perms])
         await self._applier.write([due for due in self._due_acls if not due.op.temporary_perms])
         self._early_acls = []
-        self._protected_data = []
+        self._early_data = []
         self._batch = []
         self._due_acls = []
         self._batch_bytes = 0

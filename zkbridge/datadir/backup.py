@@ -53,8 +53,8 @@ SESSION_TIMEOUT_SECONDS = 10.0
 # The newest snapshot of a running server may still be incomplete.
 COPIED_SNAPSHOT_COUNT = 2
 
-# A backup is protected if it has more than this many times the znodes of a later one.
-PROTECTED_ZNODE_RATIO = 2
+# A backup is pinned (exempt from retention) if it has more than this many times the znodes of a later one.
+PINNED_ZNODE_RATIO = 2
 
 DATA_DIR_HINT = "Run the command on a server, with --data-dir instead of --zookeeper and --learner."
 LOGICAL_EXPORT_HINT = (
@@ -77,7 +77,7 @@ class Manifest(msgspec.Struct, frozen=True):
         time_ms: When the download began.
         zxid: The last transaction of the source that the backup includes.
         files: The size in bytes of every other file, by its relative path.
-        protects: The names of the earlier backups that were protected when this one was taken.
+        protects: The names of the earlier backups that were pinned when this one was taken.
     """
 
     name: str
@@ -204,7 +204,7 @@ def _split_source(name: str) -> set[str]:
 
 
 def back_up(source: Source, output: Path, keep_count: int | None) -> tuple[Manifest, list[str]]:
-    """Add a verified backup to ``output``. Of those that it does not protect, keep only the newest ``keep_count``.
+    """Add a verified backup to ``output``. Of the backups that are not pinned, keep only the newest ``keep_count``.
 
     The caller must hold `lock_directory`.
 
@@ -244,7 +244,7 @@ def back_up(source: Source, output: Path, keep_count: int | None) -> tuple[Manif
         name = f"{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime(now))}-{format_hex(last_zxid)}"
         if (output / name).exists():  # An idle server was backed up twice within a second.
             name += f"-{int(now * 1000) % 1000:03d}"
-        protected = _find_protected(manifests, last_zxid, recovery.znode_count, undone)
+        pinned = _find_pinned(manifests, last_zxid, recovery.znode_count, undone)
         files = _measure_files(recovery.output)
         manifest = Manifest(
             name=name,
@@ -253,7 +253,7 @@ def back_up(source: Source, output: Path, keep_count: int | None) -> tuple[Manif
             zxid=format_hex(last_zxid),
             znode_count=recovery.znode_count,
             files=files,
-            protects=protected,
+            protects=pinned,
         )
         (recovery.output / MANIFEST_FILE).write_bytes(msgspec.json.format(msgspec.json.encode(manifest)) + b"\n")
         sync(recovery.output / MANIFEST_FILE)
@@ -262,7 +262,7 @@ def back_up(source: Source, output: Path, keep_count: int | None) -> tuple[Manif
         sync(output)
         # A shared server is reason enough to compare two backups, but not to delete one.
         own = [backup for backup in older if backup.zookeeper == source.name]
-        rotating = [backup for backup in own if backup.name not in protected]
+        rotating = [backup for backup in own if backup.name not in pinned]
         for expired in _find_expired(output, rotating, manifest, keep_count) if keep_count else ():
             (output / expired.name).rename(work / expired.name)  # This way, none is ever half deleted.
         return manifest, [*recovery.warnings, *warnings]
@@ -327,19 +327,19 @@ def _read_stat(stored: StoredZnode) -> Znode:
     )
 
 
-def _find_protected(older: list[Manifest], zxid: int, znode_count: int, undone: set[str]) -> tuple[str, ...]:
+def _find_pinned(older: list[Manifest], zxid: int, znode_count: int, undone: set[str]) -> tuple[str, ...]:
     """Return the names of the backups that may hold data which a new backup lacks.
 
-    A backup stays protected, because a wiped ensemble can overtake both its zxid and its size without having its data.
+    A backup stays pinned, because a wiped ensemble can overtake both its zxid and its size without having its data.
     """
-    already_protected = {name for backup in older for name in backup.protects}
+    already_pinned = {name for backup in older for name in backup.protects}
     return tuple(
         backup.name
         for backup in older
-        if backup.name in already_protected
+        if backup.name in already_pinned
         or backup.name in undone
         or parse_hex(backup.zxid) > zxid
-        or backup.znode_count > PROTECTED_ZNODE_RATIO * znode_count
+        or backup.znode_count > PINNED_ZNODE_RATIO * znode_count
     )
 
 

@@ -37,7 +37,7 @@ EventKind = Literal[
     "member-joined",
     "member-left",
     "session-expired",
-    # Bursts of znode changes
+    # Change summaries
     "znodes-created",
     "znodes-changed",
     "znodes-deleted",
@@ -46,7 +46,7 @@ EventKind = Literal[
 
 EventSource = Literal["probe", "session", "tree", "transactions", "check", "user", "zooscope"]
 
-BURST_KINDS: tuple[EventKind, ...] = ("znodes-created", "znodes-changed", "znodes-deleted", "acls-changed")
+CHANGE_SUMMARY_KINDS: tuple[EventKind, ...] = ("znodes-created", "znodes-changed", "znodes-deleted", "acls-changed")
 
 # The events that tell whether the ensemble was working.
 ENSEMBLE_KINDS: list[EventKind] = [
@@ -69,7 +69,8 @@ class Event(Message, frozen=True):
 
     Attributes:
         at: When Zooscope observed the event. The event happened at this time or earlier.
-        earliest: If set, the event happened between this time and ``at``. A burst lasted from this time until ``at``.
+        earliest: If set, the event happened between this time and ``at``. A change summary covers the period from
+            this time until ``at``.
         id: Assigned by the event log. An event that is reported again with the same ID replaces the earlier one.
         server: The ID of the server that the event is about.
         application: The path of the application that the event is about.

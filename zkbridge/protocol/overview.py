@@ -62,7 +62,7 @@ class IncidentReport(Message, frozen=True):
 
     Attributes:
         events: Oldest first.
-        has_more_events: Whether there were too many events. Bursts of znode changes are dropped first.
+        has_more_events: Whether there were too many events. Summaries of znode changes are dropped first.
     """
 
     incident: Incident

@@ -238,7 +238,7 @@ class Change(Message, frozen=True):
     gap_end_zxid: Hex = ""
     """The zxid at which a gap ends. Changes up to ``zxid`` precede the gap."""
     overloaded: bool = False
-    """Whether a gap was caused by a write burst that made Zooscope reload the tree, rather than by a disconnection."""
+    """Whether a gap was caused by a flood of writes that made Zooscope reload the tree, and not by a disconnection."""
     access: Literal["", "lost", "regained"] = ""
     """Only in the past: if set, this ``acl`` entry marks that Zooscope lost or regained read access to the subtree."""
 

@@ -1,6 +1,6 @@
 import { html, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
-import { isBurst } from "../features/events";
+import { isChangeSummary } from "../features/events";
 import { toPlainText } from "../features/summary";
 import { overviewHooks } from "../live/overview";
 import type { ViewState } from "../live/view";
@@ -63,7 +63,7 @@ function describeLatestEvent(view: ViewState): string {
   const { summary, store } = view;
   const entry = summary?.entries[summary.order.at(-1) ?? ""];
   if (entry) return toPlainText(entry.parts);
-  const event = store.value("events")?.events?.find((candidate) => !isBurst(candidate));
+  const event = store.value("events")?.events?.find((candidate) => !isChangeSummary(candidate));
   return event?.message?.replaceAll("`", "") ?? "";
 }
 

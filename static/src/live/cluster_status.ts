@@ -64,7 +64,7 @@ function describeStatus(status: Status): string {
         : "Connecting to the ensemble.";
     case "catching-up":
       return status.znodes_read
-        ? `Reloading the tree after a burst of changes: ${formatCount(status.znodes_read)} znodes so far.`
+        ? `Reloading the tree after a flood of changes: ${formatCount(status.znodes_read)} znodes so far.`
         : "The server is answering slowly, or there are more changes than Zooscope can process.";
     case "stale":
       return "Zooscope has lost its connection to the ensemble.";

@@ -1,5 +1,5 @@
 """The event log: what Zooscope has observed, one fact per event.
 
 Any feature reports an event with ``context.event_observed``. This package stores it and renders it when it is read. It
-also summarizes the changes of the tree as bursts.
+also reports the changes of the tree, as change summaries.
 """

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from msgspec.structs import replace
 
 from zkbridge.features.applications.feature import ApplicationsFeature
-from zkbridge.features.events.bursts import BurstTracker
+from zkbridge.features.events.change_summaries import ChangeSummaryTracker
 from zkbridge.features.events.log import EventLog
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import Ms
@@ -27,9 +27,9 @@ class EventsFeature:
 
         context.event_observed.connect(self.log.add)
         if context.profile.reports_bursts:
-            bursts = BurstTracker(self.log, applications)
-            context.inputs.changes.connect(lambda changes, now_ms: bursts.add(changes))
-            context.inputs.tick.connect(bursts.update)
+            summaries = ChangeSummaryTracker(self.log, applications)
+            context.inputs.changes.connect(lambda changes, now_ms: summaries.add(changes))
+            context.inputs.tick.connect(summaries.update)
         context.topics.register("events", self._build_feed, depends_on=[self.log.changed])
 
     def attach(self, services: Services, records: RecordStore) -> None:

@@ -11,12 +11,12 @@ from msgspec.structs import replace
 from zkbridge.features.events.templates import format_event
 from zkbridge.model.text import sanitize_name
 from zkbridge.protocol.base import Ms, Path
-from zkbridge.protocol.events import BURST_KINDS, Event, EventKind, Events, ReadEvents
+from zkbridge.protocol.events import CHANGE_SUMMARY_KINDS, Event, EventKind, Events, ReadEvents
 from zkbridge.runtime.signals import Signal
 from zkbridge.storage.records import Record
 
 MAX_EVENTS_PER_CATEGORY = 2_000
-# A category that has evicted events can shrink a little, because bursts merge.
+# A category that has evicted events can shrink a little, because change summaries merge.
 _NEARLY_FULL_EVENTS = 1_900
 MAX_TEXT_LENGTH = 500
 MAX_PATH_LENGTH = 10_000
@@ -51,7 +51,7 @@ _CATEGORIES: dict[EventKind, Category] = {
     "member-joined": Category.MEMBERS,
     "member-left": Category.MEMBERS,
     "session-expired": Category.MEMBERS,
-    **dict.fromkeys(BURST_KINDS, Category.ZNODES),
+    **dict.fromkeys(CHANGE_SUMMARY_KINDS, Category.ZNODES),
 }
 _GAP_ENDS: tuple[EventKind, ...] = ("zooscope-started", "zooscope-connected")
 
@@ -154,7 +154,9 @@ class EventLog:
 
         displaceable_rows = min(MAX_DISPLACED_ROWS, FIRST_ROWS - sum(map(is_recent, notable)))
         routine_rows = max(0, displaceable_rows, FIRST_ROWS - len(notable))
-        routine.sort(key=lambda event: (event.kind not in BURST_KINDS and is_recent(event), event.at), reverse=True)
+        routine.sort(
+            key=lambda event: (event.kind not in CHANGE_SUMMARY_KINDS and is_recent(event), event.at), reverse=True
+        )
         feed = sorted((*notable, *routine[:routine_rows]), key=_get_feed_order, reverse=True)[:FEED_ROWS]
         return Events([_render(event) for event in feed], has_more=len(feed) < total)
 
@@ -178,8 +180,8 @@ def _get_order(event: Event) -> tuple[Ms, str]:
 
 
 def _get_feed_order(event: Event) -> tuple[Ms, str]:
-    """Place a burst at its start. Otherwise, a steady writer would always have the first row."""
-    return (event.earliest or event.at) if event.kind in BURST_KINDS else event.at, event.id
+    """Place a change summary at its start. Otherwise, a steady writer would always have the first row."""
+    return (event.earliest or event.at) if event.kind in CHANGE_SUMMARY_KINDS else event.at, event.id
 
 
 def _render(event: Event) -> Event:
@@ -203,7 +205,7 @@ def _is_under(event: Event, root: Path) -> bool:
 
 
 def _may_include(event: Event, path: Path) -> bool:
-    """A burst names only the common ancestor of its znodes."""
+    """A change summary names only the common ancestor of its znodes."""
     return event.recursive and _is_in_subtree(path, event.path)
 
 

@@ -43,7 +43,7 @@ TEMPLATES: dict[EventKind, str] = {
     "session-expired": "Session {session}{of_name} {expired}",
 }
 
-_BURST_VERBS: dict[EventKind, str] = {
+_SUMMARY_VERBS: dict[EventKind, str] = {
     "znodes-created": "created",
     "znodes-changed": "written",
     "znodes-deleted": "deleted",
@@ -53,8 +53,8 @@ _BURST_VERBS: dict[EventKind, str] = {
 
 def format_event(event: Event) -> str:
     """Return the event as text. Its time and interval are left out, because they are shown beside the text."""
-    if event.kind in _BURST_VERBS:
-        return _format_burst(event, _BURST_VERBS[event.kind]) + f". {event.detail}".rstrip()
+    if event.kind in _SUMMARY_VERBS:
+        return _format_summary(event, _SUMMARY_VERBS[event.kind]) + f". {event.detail}".rstrip()
     role = _SERVER_ROLES.get(event.role, event.role)
     duration = format_duration(event.duration_ms) if event.duration_ms else ""
     after = duration and f" after about {duration}"
@@ -81,7 +81,7 @@ def format_event(event: Event) -> str:
     return text.removesuffix(".") + "."
 
 
-def _format_burst(event: Event, verb: str) -> str:
+def _format_summary(event: Event, verb: str) -> str:
     path = _format_path(event.path)
     count = event.count or 1
     at_least = "at least " if event.incomplete else ""

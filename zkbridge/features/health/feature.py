@@ -245,7 +245,7 @@ class HealthFeature:
         scan_commands.register(services.dispatcher)
 
     async def finish_indexing(self) -> None:
-        """Index a newly loaded tree or a burst of changes in small steps, so that the event loop is not blocked."""
+        """Index a newly loaded tree or a flood of changes in small steps, so that the event loop is not blocked."""
         async with self._indexing_lock:
             while self.tree_monitor.run_step():  # noqa: ASYNC110 - This yields between steps of work.
                 await asyncio.sleep(0)

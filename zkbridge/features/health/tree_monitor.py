@@ -149,7 +149,7 @@ class TreeMonitor:
         )
 
     def run_step(self) -> bool:
-        """Spend a few milliseconds on indexing a new tree or a burst of changes. Return whether any work remains."""
+        """Spend a few milliseconds on indexing a new tree or a flood of changes. Return whether any work remains."""
         return self._index.run_step() or self._growth.run_step()
 
     def evaluate(self, now_ms: Ms) -> list[CheckResult]:

@@ -16,7 +16,7 @@ import { errorNote } from "../../ui/form";
 import { QueryParam } from "../../ui/query_param";
 import { renderTable } from "../../ui/table";
 import { describeChange, isStartOfHistory, toChange } from "./change_table";
-import { getRowTime, isBurst, renderEvents } from "./event_feed";
+import { getRowTime, isChangeSummary, renderEvents } from "./event_feed";
 import { Poller } from "./poller";
 
 /** A subtree, and a time range in ms since the epoch. Undefined means no limit. */
@@ -106,13 +106,13 @@ export class ActivityEvents extends AppComponent {
     const listedSince = hasMore ? events.at(-1)!.at : from;
     const moreButton = html`<button class="text-link" @click=${() => (this.limit = MAX_EVENTS)}>Show more</button>`;
     const more = this.limit < MAX_EVENTS ? moreButton : "Narrow the filters to see older ones.";
-    const hasWiderBurst = events.some((event) => isBurst(event) && (event.path ?? "").length < path.length);
+    const hasWiderSummary = events.some((event) => isChangeSummary(event) && (event.path ?? "").length < path.length);
     const rows = events.toSorted((a, b) => getRowTime(b) - getRowTime(a));
     return html`<p class="activity-note">
         ${hasMore ? html`Only the newest ${formatCount(events.length)} are listed. ${more}` : nothing}
         ${listedSince < completeSince ? `Events before ${formatExactTime(completeSince, this.view.now)} may be missing.` : nothing}
         ${hasGaps ? "Zooscope’s records of this period have gaps." : nothing}
-        ${hasWiderBurst ? "Changes under an ancestor may not concern this path." : nothing}
+        ${hasWiderSummary ? "Changes under an ancestor may not concern this path." : nothing}
       </p>
       ${rows.length ? html`<div class="activity-rows" tabindex="0">${renderEvents(this, rows)}</div>` : html`<p class="events-note">No events match.</p>`}`;
   }

@@ -18,13 +18,13 @@ const MIN_DISPLAYED_INTERVAL_MS = 2_000;
 const HISTORY_MARGIN_MS = 5_000;
 
 /** Whether an event counts changes to znodes. Most of these are routine. */
-export function isBurst({ kind }: Event): boolean {
+export function isChangeSummary({ kind }: Event): boolean {
   return ["znodes-created", "znodes-changed", "znodes-deleted", "acls-changed"].includes(kind);
 }
 
-/** Returns the time that an event is listed under. Like the bridge's feed, this places a burst at its start. */
+/** Returns the time that an event is listed under. As in the bridge, that is the start of a change summary. */
 export function getRowTime(event: Event): number {
-  return isBurst(event) ? (event.earliest ?? event.at) : event.at;
+  return isChangeSummary(event) ? (event.earliest ?? event.at) : event.at;
 }
 
 /** Returns "between 03:12:09 and 03:12:40" if only that much is known about the time of an event, and otherwise "". */
@@ -38,7 +38,7 @@ export function formatInterval({ at, earliest = at }: Pick<Event, "at" | "earlie
 export class EventFeed extends AppComponent {
   /** Limits the events to a subtree, such as an application's. */
   @property() path = "";
-  /** Shows only the newest event that is not a burst. */
+  /** Shows only the newest event that is not a change summary. */
   @property({ type: Boolean }) latestOnly = false;
 
   /** Only the whole feed is recorded, so time travel filters that one instead. */
@@ -51,7 +51,7 @@ export class EventFeed extends AppComponent {
     const needsFilter = this.path && this.view.playback;
     const events = needsFilter ? feedEvents.filter(({ application }) => application === this.path) : feedEvents;
     if (this.latestOnly) {
-      const latest = events.find((event) => !isBurst(event));
+      const latest = events.find((event) => !isChangeSummary(event));
       return latest ? html`<div class="latest-event">${renderEvents(this, [latest])}</div>` : nothing;
     }
     if (!this.feed.value) return html`<p class="events-note">${this.feed.error?.message ?? "No data."}</p>`;
@@ -79,7 +79,7 @@ function renderRow(host: AppComponent, event: Event): TemplateResult {
   const { message = "" } = event;
   const at = getRowTime(event);
   const interval = formatInterval(event, view.now);
-  return html`<li data-kind=${event.kind} data-burst=${isBurst(event)}>
+  return html`<li data-kind=${event.kind} data-change-summary=${isChangeSummary(event)}>
     <time>${timeTravelLink(view, at, formatPointInTime(at, view.now))}</time>
     <p>
       ${renderMessage(message)} ${renderSubjectLink(host, event)}
@@ -95,7 +95,7 @@ function renderSubjectLink(host: AppComponent, event: Event): unknown {
     if (incident === services.query.getParam("incident")) return nothing;
     return renderLink(host, { page: "health", params: { incident } }, "Incident", "text-link");
   }
-  if (path && isBurst(event)) {
+  if (path && isChangeSummary(event)) {
     const range = { from: earliest - HISTORY_MARGIN_MS, to: at + HISTORY_MARGIN_MS };
     const showChanges = () => services.navigation.showChanges(path, range);
     return html`<button class="text-link" @click=${showChanges}>History</button>`;

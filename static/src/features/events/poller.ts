@@ -7,7 +7,7 @@ const MIN_PAUSE_MS = 3_000;
 /** Searching a full history takes time, so the pause after a request is at least this multiple of its duration. */
 const PAUSE_FACTOR = 10;
 const MAX_PAUSE_MS = 30_000;
-/** Changes and bursts can be recorded this long after they happened. */
+/** Changes and their summaries can be recorded this long after they happened. */
 const RECORDING_DELAY_MS = 15_000;
 
 /** Loads a list, and reloads it until its time range has ended. Unlike a `Task`, it never overlaps its reloads. */

@@ -332,7 +332,7 @@ def run_backup(*arguments: str | Path, **environment: str) -> subprocess.Complet
 
 
 @pytest.mark.parametrize("is_standalone", [False, True], ids=["quorum port, lower zxid", "files, fewer znodes"])
-def test_backups_from_before_a_wipe_are_protected_until_renamed(
+def test_backups_from_before_a_wipe_are_pinned_until_renamed(
     make_ensemble: Factory, tmp_path: Path, is_standalone: bool
 ) -> None:
     server = make_ensemble(1, standaloneEnabled=str(is_standalone).lower())
@@ -374,7 +374,7 @@ def test_backups_from_before_a_wipe_are_protected_until_renamed(
 
 
 @pytest.mark.parametrize("filler", [b"", b"?" * 8], ids=["truncated", "overwritten"])
-def test_all_backups_are_protected_if_the_previous_one_is_unreadable(
+def test_all_backups_are_pinned_if_the_previous_one_is_unreadable(
     ensemble: RunningEnsemble, tmp_path: Path, filler: bytes
 ) -> None:
     earlier = [take_backup(ensemble.hosts, tmp_path) for _ in range(2)]
@@ -387,7 +387,7 @@ def test_all_backups_are_protected_if_the_previous_one_is_unreadable(
 
 
 @pytest.mark.parametrize("change", ["set", "create"])
-def test_backup_from_before_a_rollback_is_protected_while_a_writer_continues(
+def test_backup_from_before_a_rollback_is_pinned_while_a_writer_continues(
     make_ensemble: Factory, tmp_path: Path, change: str
 ) -> None:
     server = make_ensemble(1, standaloneEnabled="false")

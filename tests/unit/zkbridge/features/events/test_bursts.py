@@ -1,4 +1,4 @@
-"""Tests for the events that summarize znode changes as bursts.
+"""Tests for the events that summarize znode changes.
 
 An "overload" is a flood of writes that forces the bridge to reload the tree. The changes that it finds by reloading are
 "inferred".
@@ -10,9 +10,9 @@ import pytest
 
 from tests.support.simulated_cluster import SimulatedCluster
 from tests.unit.zkbridge.features.events.support import read_events
-from zkbridge.features.events.bursts import IDLE_TIMEOUT_MS, MAX_ONGOING_BURSTS
+from zkbridge.features.events.change_summaries import IDLE_TIMEOUT_MS, MAX_ONGOING_SUMMARIES
 from zkbridge.mirror.change_log import ChangeEntry
-from zkbridge.protocol.events import BURST_KINDS
+from zkbridge.protocol.events import CHANGE_SUMMARY_KINDS
 from zkbridge.protocol.topics import parse_topic
 
 
@@ -24,9 +24,9 @@ def cluster() -> SimulatedCluster:
     return cluster
 
 
-def list_bursts(cluster: SimulatedCluster) -> list[tuple[str, str, int | None]]:
-    bursts = read_events(cluster.advance(1_000), *BURST_KINDS)
-    return sorted((burst.kind, burst.path, burst.count) for burst in bursts)
+def list_summaries(cluster: SimulatedCluster) -> list[tuple[str, str, int | None]]:
+    summaries = read_events(cluster.advance(1_000), *CHANGE_SUMMARY_KINDS)
+    return sorted((summary.kind, summary.path, summary.count) for summary in summaries)
 
 
 def test_changes_in_many_subtrees_are_merged_under_their_top_level_znode(cluster: SimulatedCluster) -> None:
@@ -35,71 +35,71 @@ def test_changes_in_many_subtrees_are_merged_under_their_top_level_znode(cluster
         for number in range(5):
             cluster.put(f"/dubbo/service-{service}/{number}")
         cluster.advance(1_000)
-    assert list_bursts(cluster) == [("znodes-created", "/dubbo", 50)]
+    assert list_summaries(cluster) == [("znodes-created", "/dubbo", 50)]
 
 
-def test_periodic_writes_form_one_burst_and_an_unrelated_edit_forms_another(cluster: SimulatedCluster) -> None:
+def test_periodic_writes_form_one_summary_and_an_unrelated_edit_forms_another(cluster: SimulatedCluster) -> None:
     cluster.put("/app/queue/offset", notify=False)
     for _ in range(10):
         cluster.put("/app/queue/offset")
         cluster.advance(10_000)
     cluster.put("/app/config/limits")
-    assert list_bursts(cluster) == [
+    assert list_summaries(cluster) == [
         ("znodes-changed", "/app/config/limits", 1),
         ("znodes-changed", "/app/queue/offset", 10),
     ]
 
 
-def test_burst_ends_and_topic_stops_changing_after_idle_timeout(cluster: SimulatedCluster) -> None:
+def test_summary_ends_and_topic_stops_changing_after_idle_timeout(cluster: SimulatedCluster) -> None:
     for _ in range(2):
         cluster.put("/app/config/limits")
         cluster.advance(IDLE_TIMEOUT_MS + 1_000)
-    assert [burst.count for burst in read_events(cluster, *BURST_KINDS)] == [1, 1]
+    assert [summary.count for summary in read_events(cluster, *CHANGE_SUMMARY_KINDS)] == [1, 1]
     change_counter = cluster.topics.revision(parse_topic("events"))
     assert cluster.advance(5_000).topics.revision(parse_topic("events")) == change_counter
 
 
-def test_burst_of_ephemerals_is_not_listed_until_it_has_20_changes(cluster: SimulatedCluster) -> None:
+def test_summary_of_ephemerals_is_not_listed_until_it_has_20_changes(cluster: SimulatedCluster) -> None:
     for number in range(19):
         cluster.put(f"/dubbo/provider-{number}", owner=7)
-    assert list_bursts(cluster) == []
+    assert list_summaries(cluster) == []
     cluster.put("/dubbo/provider-19", owner=7)
-    assert list_bursts(cluster) == [("znodes-created", "/dubbo", 20)]
+    assert list_summaries(cluster) == [("znodes-created", "/dubbo", 20)]
 
 
 @pytest.mark.parametrize("is_overload", [True, False])
 def test_inferred_changes_count_only_after_an_overload(cluster: SimulatedCluster, is_overload: bool) -> None:
     gap = ChangeEntry("gap", "/", cluster.now, cluster.zxid, is_overload=is_overload)
     cluster.notify_changes([gap, ChangeEntry("created", "/app/queue", cluster.now, cluster.zxid, is_inferred=True)])
-    bursts = read_events(cluster.advance(1_000), *BURST_KINDS)
-    assert [burst.incomplete for burst in bursts] == ([True] if is_overload else [])
+    summaries = read_events(cluster.advance(1_000), *CHANGE_SUMMARY_KINDS)
+    assert [summary.incomplete for summary in summaries] == ([True] if is_overload else [])
 
 
-def test_overload_makes_the_count_of_an_ongoing_burst_a_lower_bound(cluster: SimulatedCluster) -> None:
+def test_overload_makes_the_count_of_an_ongoing_summary_a_lower_bound(cluster: SimulatedCluster) -> None:
     cluster.put("/app/queue/item")
-    assert [burst.incomplete for burst in read_events(cluster.advance(1_000), *BURST_KINDS)] == [False]
+    assert [summary.incomplete for summary in read_events(cluster.advance(1_000), *CHANGE_SUMMARY_KINDS)] == [False]
     cluster.notify_changes([ChangeEntry("gap", "/", cluster.now, is_overload=True)])
-    assert [burst.incomplete for burst in read_events(cluster.advance(1_000), *BURST_KINDS)] == [True]
+    assert [summary.incomplete for summary in read_events(cluster.advance(1_000), *CHANGE_SUMMARY_KINDS)] == [True]
 
 
 def test_change_of_a_huge_path_is_reported_under_its_ancestor(cluster: SimulatedCluster) -> None:
     cluster.put(f"/app/queue/{'x' * 100_000}")
-    (burst,) = read_events(cluster.advance(1_000), *BURST_KINDS)
-    assert (burst.path, burst.recursive, burst.count) == ("/app/queue", True, 1)
+    (summary,) = read_events(cluster.advance(1_000), *CHANGE_SUMMARY_KINDS)
+    assert (summary.path, summary.recursive, summary.count) == ("/app/queue", True, 1)
 
 
-def test_lab_has_no_bursts() -> None:
+def test_lab_has_no_summaries() -> None:
     cluster = SimulatedCluster()
     cluster.put("/config")
-    assert list_bursts(cluster) == []
+    assert list_summaries(cluster) == []
 
 
 def test_writes_to_very_many_top_level_znodes_are_merged(cluster: SimulatedCluster) -> None:
     for number in range(200):
         cluster.put(f"/top-{number}")
-    bursts = list_bursts(cluster)
-    assert len(bursts) == MAX_ONGOING_BURSTS + 1
-    assert ("znodes-created", "/", 200 - MAX_ONGOING_BURSTS) in bursts
+    summaries = list_summaries(cluster)
+    assert len(summaries) == MAX_ONGOING_SUMMARIES + 1
+    assert ("znodes-created", "/", 200 - MAX_ONGOING_SUMMARIES) in summaries
 
 
 def write_status(cluster: SimulatedCluster, count: int) -> None:
@@ -116,7 +116,7 @@ def test_rare_writes_beside_a_busy_znode_have_their_own_events(cluster: Simulate
     cluster.put("/service/db/sync")
     write_status(cluster, 20 - earlier_writes)
     cluster.put("/service/db/config")
-    assert [(path, count) for _, path, count in list_bursts(cluster)] == [
+    assert [(path, count) for _, path, count in list_summaries(cluster)] == [
         ("/service/db/config", 1),
         ("/service/db/config", 1),
         ("/service/db/status", 20),
@@ -134,8 +134,8 @@ def test_import_beside_a_busy_znode_is_one_event(cluster: SimulatedCluster, size
         cluster.put(path)
         cluster.advance(2_000 / size)
     write_status(cluster, 10)
-    bursts = [(path, count) for _, path, count in list_bursts(cluster.advance(10_000))]
-    assert bursts == [("/service/db/settings", size), ("/service/db/status", 20)]
+    summaries = [(path, count) for _, path, count in list_summaries(cluster.advance(10_000))]
+    assert summaries == [("/service/db/settings", size), ("/service/db/status", 20)]
 
 
 def test_znode_that_was_busy_long_ago_is_rare_again(cluster: SimulatedCluster) -> None:
@@ -145,7 +145,7 @@ def test_znode_that_was_busy_long_ago_is_rare_again(cluster: SimulatedCluster) -
         cluster.put("/service/db/config")
     write_status(cluster, 10)
     cluster.put("/service/db/config")
-    assert [(path, count) for _, path, count in list_bursts(cluster)] == [
+    assert [(path, count) for _, path, count in list_summaries(cluster)] == [
         ("/service/db", 16),
         ("/service/db/config", 1),
     ]
@@ -161,5 +161,5 @@ def test_rare_write_has_its_own_event_beside_the_members_of_many_clusters(cluste
             cluster.put(path, owner=owner)
         cluster.advance(10_000)
     cluster.put("/service/db0/config")
-    bursts = [(path, count) for _, path, count in list_bursts(cluster.advance(10_000))]
-    assert bursts == [("/service", 6 * len(owners)), ("/service/db0/config", 1)]
+    summaries = [(path, count) for _, path, count in list_summaries(cluster.advance(10_000))]
+    assert summaries == [("/service", 6 * len(owners)), ("/service/db0/config", 1)]

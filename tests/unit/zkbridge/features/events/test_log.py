@@ -13,7 +13,7 @@ from tests.unit.zkbridge.features.events.support import DB, DOWNTIME_MS, Run, re
 from zkbridge.features.events.log import FIRST_ROWS, MAX_EVENTS_PER_CATEGORY, RECENT_MS, EventLog
 from zkbridge.features.events.templates import format_event
 from zkbridge.model.znode import Znode
-from zkbridge.protocol.events import BURST_KINDS, Event, EventKind, ReadEvents
+from zkbridge.protocol.events import CHANGE_SUMMARY_KINDS, Event, EventKind, ReadEvents
 
 FAILOVER: list[EventKind] = ["server-unreachable", "quorum-lost", "leader-elected", "quorum-restored", "server-serving"]
 
@@ -33,7 +33,7 @@ def test_znode_name_cannot_end_its_inline_code() -> None:
 
 
 @pytest.mark.parametrize("age_ms", [0, 8 * RECENT_MS])
-def test_overseer_queue_bursts_and_lock_churn_do_not_displace_a_failover(age_ms: int) -> None:
+def test_overseer_queue_summaries_and_lock_churn_do_not_displace_a_failover(age_ms: int) -> None:
     cluster = SimulatedCluster(lab=False)
     for kind in FAILOVER:
         report(cluster, kind, server="3")
@@ -42,7 +42,7 @@ def test_overseer_queue_bursts_and_lock_churn_do_not_displace_a_failover(age_ms:
         holder = cluster.create_sequential("/locks/job", f"{number:032x}__lock__", b"worker", 100 + number)
         cluster.delete(cluster.create_sequential("/overseer/queue", "qn-", b"{}", 0))
         cluster.advance(61_000).delete(holder)
-    assert len(read_events(cluster, *BURST_KINDS)) >= 40
+    assert len(read_events(cluster, *CHANGE_SUMMARY_KINDS)) >= 40
     assert read_events(cluster, "application-leader-elected")
     rows = list_first_rows(cluster)
     assert [kind for kind in rows if kind in FAILOVER] == FAILOVER[::-1]
@@ -149,7 +149,7 @@ async def test_events_stay_when_their_znodes_become_unreadable(tmp_path: Path, i
     second.stop()
 
 
-def test_continuing_burst_stays_below_a_later_failover() -> None:
+def test_continuing_summary_stays_below_a_later_failover() -> None:
     cluster = SimulatedCluster(lab=False)
     started_at = cluster.now
     report(cluster, "leader-elected", server="3")
@@ -157,7 +157,7 @@ def test_continuing_burst_stays_below_a_later_failover() -> None:
     assert list_first_rows(cluster)[:2] == ["leader-elected", "znodes-changed"]
 
 
-def test_path_filter_includes_bursts_that_were_merged_at_an_ancestor() -> None:
+def test_path_filter_includes_summaries_that_were_merged_at_an_ancestor() -> None:
     log = EventLog(START_MS)
     for path, recursive in (("/solr", True), ("/solr", False), ("/sol", True), ("/solr/live_nodes", True)):
         log.add(Event("znodes-changed", START_MS, "tree", path=path, recursive=recursive))

@@ -1,4 +1,4 @@
-"""Summarize znode changes as events, one for each burst."""
+"""Report znode changes as *change summaries*: events such as "50 znodes were created under /dubbo"."""
 
 from __future__ import annotations
 
@@ -22,29 +22,30 @@ _KINDS: dict[str, EventKind] = {
     "acl": "acls-changed",
 }
 
-MAX_ONGOING_BURSTS = 50
+MAX_ONGOING_SUMMARIES = 50
 
-# A burst ends after this long without a change. Periodic writes, such as Patroni's every 10 s, thus form one burst.
+# A summary ends after this long without a change. Periodic writes, such as Patroni's every 10 s, thus share a summary.
 IDLE_TIMEOUT_MS = 60_000
 
-# If more subtrees than this are active under one top-level znode, their bursts are merged into one.
+# If more subtrees than this are active under one top-level znode, their summaries are merged into one.
 MAX_SUBTREES = 3
 
-# A znode is busy once a burst has written it this often. Up to `MAX_RARE_ZNODES` others then get their own events.
+# A znode is busy once a summary has counted this many writes to it. Up to `MAX_RARE_ZNODES` other znodes then get their
+# own events.
 BUSY_WRITES = 5
 MAX_RARE_ZNODES = 3
 MAX_FOLLOWED_ZNODES = 128
 
-# A burst that affects only ephemeral znodes is not listed until it has this many changes. Smaller bursts are usually
+# A summary that affects only ephemeral znodes is not listed until it has this many changes. Fewer changes are usually
 # caused by members joining or leaving, which other events report.
 MIN_EPHEMERAL_CHANGES = 20
 
-# A long-running burst is updated less often, because every update takes space in the time travel recording.
+# A long-running summary is updated less often, because every update takes space in the time travel recording.
 UPDATE_INTERVAL_MS = 1_000
 LONG_RUNNING_UPDATE_INTERVAL_MS = 10_000
 LONG_RUNNING_MS = 60_000
 
-# The keys of the tallies that combine znodes: ephemerals, those beyond the limit, and those that were busy.
+# The keys of the tallies that combine znodes: ephemerals, znodes beyond the limit, and znodes that were busy.
 _EPHEMERALS = "ephemerals"
 _OTHERS = "others"
 _FORMERLY_BUSY = "formerly busy"
@@ -59,7 +60,7 @@ class _Tally:
     start: Ms
     end: Ms
     owner: Hex
-    # That of the first change.
+    # The zxid of the first change.
     zxid: Hex
     count: int = 0
     ephemeral_count: int = 0
@@ -88,7 +89,7 @@ class _Tally:
 
 
 @dataclass
-class _Burst:
+class _ChangeSummary:
     """The ongoing changes of one kind in one subtree. Only writes have a tally for each znode."""
 
     kind: EventKind
@@ -111,7 +112,7 @@ class _Burst:
             self.tallies[key] = tally
 
     def split(self) -> tuple[list[str], list[list[str]]]:
-        """Return the keys of the tallies that form the busy znodes' event, and those of each other event."""
+        """Return the keys of the tallies that form the busy znodes' event, and the keys for each other event."""
         tallies = self.tallies
         busy = {key for key, tally in tallies.items() if key != _OTHERS and tally.count >= BUSY_WRITES}
         if not 0 < len(busy) <= MAX_FOLLOWED_ZNODES // 2:
@@ -143,14 +144,14 @@ class _Burst:
                     self.put(_FORMERLY_BUSY if keys is busy else _OTHERS, tally)
 
 
-class BurstTracker:
-    """Group changes of one kind by subtree and time. The events of a burst are updated while it lasts."""
+class ChangeSummaryTracker:
+    """Group changes of one kind by subtree and time. The events of a summary are updated while it lasts."""
 
     def __init__(self, log: EventLog, applications: ApplicationsFeature) -> None:
         self._log = log
         self._applications = applications
-        # Maps (kind of change, top-level znode) to the burst of each subtree.
-        self._bursts: dict[tuple[EventKind, Path], dict[Path, _Burst]] = {}
+        # Maps (kind of change, top-level znode) to the summary of each subtree.
+        self._summaries: dict[tuple[EventKind, Path], dict[Path, _ChangeSummary]] = {}
 
     def add(self, changes: Sequence[Change]) -> None:
         """Count a batch of changes. They appear in the log after the next `update`."""
@@ -164,95 +165,95 @@ class BurstTracker:
             # A tally outlives its znode, so a huge path counts toward the subtree of an ancestor.
             is_huge = len(change.path) > MAX_PATH_LENGTH
             path = find_short_ancestor(change.path) if is_huge else change.path
-            if (burst := self._find_burst(path, _KINDS[change.kind])) is None:
+            if (summary := self._find_summary(path, _KINDS[change.kind])) is None:
                 continue
-            key = burst.choose_key(_EPHEMERALS if change.owner else path)
-            if (tally := burst.tallies.get(key)) is None:
+            key = summary.choose_key(_EPHEMERALS if change.owner else path)
+            if (tally := summary.tallies.get(key)) is None:
                 tally = _Tally(self._log.generate_id(), path, change.at, change.at, change.owner, change.zxid)
-                burst.tallies[key] = tally
-                burst.has_new_tally = True
+                summary.tallies[key] = tally
+                summary.has_new_tally = True
             tally.include(path, change.owner, change.at)
             tally.is_single_znode &= not is_huge
             tally.count += change.writes
             tally.ephemeral_count += change.writes if change.owner else 0
-            burst.is_dirty = True
+            summary.is_dirty = True
         if is_overload:
-            # The mirror may have missed changes while reloading, and those could belong to any ongoing burst.
-            for bursts in self._bursts.values():
-                for burst in bursts.values():
-                    burst.is_incomplete = True
-                    burst.is_dirty = True
+            # The mirror may have missed changes while reloading, and those could belong to any ongoing summary.
+            for summaries in self._summaries.values():
+                for summary in summaries.values():
+                    summary.is_incomplete = True
+                    summary.is_dirty = True
 
     def update(self, now: Ms) -> None:
-        """Publish new counts and end idle bursts."""
-        for key, bursts in list(self._bursts.items()):
-            for subtree, burst in list(bursts.items()):
-                has_idle = any(tally.is_idle(now) for tally in burst.tallies.values())
-                if burst.is_dirty and _is_update_due(burst, now):
-                    self._publish(burst, now)
-                if has_idle and not burst.is_dirty:
-                    burst.retire_idle(now)
-                if not burst.tallies:
-                    del bursts[subtree]
-            if not bursts:
-                del self._bursts[key]
+        """Publish new counts and end idle summaries."""
+        for key, summaries in list(self._summaries.items()):
+            for subtree, summary in list(summaries.items()):
+                has_idle = any(tally.is_idle(now) for tally in summary.tallies.values())
+                if summary.is_dirty and _is_update_due(summary, now):
+                    self._publish(summary, now)
+                if has_idle and not summary.is_dirty:
+                    summary.retire_idle(now)
+                if not summary.tallies:
+                    del summaries[subtree]
+            if not summaries:
+                del self._summaries[key]
 
-    def _find_burst(self, path: Path, kind: EventKind) -> _Burst | None:
-        """Find or start the burst for a change. Return None for ZooKeeper's own znodes."""
+    def _find_summary(self, path: Path, kind: EventKind) -> _ChangeSummary | None:
+        """Find or start the summary for a change. Return None for ZooKeeper's own znodes."""
         top_level = _truncate(path, 1)
-        bursts = self._bursts.get((kind, top_level))
-        if bursts is None:
+        summaries = self._summaries.get((kind, top_level))
+        if summaries is None:
             if top_level == "/zookeeper":
                 return None
-            if len(self._bursts) >= MAX_ONGOING_BURSTS:
+            if len(self._summaries) >= MAX_ONGOING_SUMMARIES:
                 top_level = "/"  # Limit memory use when a client writes to very many top-level znodes.
-            bursts = self._bursts.setdefault((kind, top_level), {})
-        if top_level in bursts:
-            return bursts[top_level]
+            summaries = self._summaries.setdefault((kind, top_level), {})
+        if top_level in summaries:
+            return summaries[top_level]
         subtree = top_level if top_level in ("/", path) else _truncate(parent_of(path), 2)
-        if subtree in bursts:
-            return bursts[subtree]
-        if len(bursts) < MAX_SUBTREES:
-            bursts[subtree] = _Burst(kind)
-            return bursts[subtree]
-        merged, *others = bursts.values()
+        if subtree in summaries:
+            return summaries[subtree]
+        if len(summaries) < MAX_SUBTREES:
+            summaries[subtree] = _ChangeSummary(kind)
+            return summaries[subtree]
+        merged, *others = summaries.values()
         for other in others:
             for key, tally in other.tallies.items():
                 merged.put(merged.choose_key(key), tally)
             merged.events |= other.events
             merged.is_incomplete |= other.is_incomplete
-        self._bursts[kind, top_level] = {top_level: merged}
+        self._summaries[kind, top_level] = {top_level: merged}
         return merged
 
-    def _publish(self, burst: _Burst, now: Ms) -> None:
-        burst.is_dirty = burst.has_new_tally = False
-        burst.published_at = now
-        busy, others = burst.split()
-        events = (self._build_event(burst, burst.add_up(keys)) for keys in (busy, *others) if keys)
-        previous, burst.events = burst.events, {event.id: event for event in events if event is not None}
-        for event_id in previous.keys() - burst.events.keys():
+    def _publish(self, summary: _ChangeSummary, now: Ms) -> None:
+        summary.is_dirty = summary.has_new_tally = False
+        summary.published_at = now
+        busy, others = summary.split()
+        events = (self._build_event(summary, summary.add_up(keys)) for keys in (busy, *others) if keys)
+        previous, summary.events = summary.events, {event.id: event for event in events if event is not None}
+        for event_id in previous.keys() - summary.events.keys():
             self._log.discard(event_id)
-        for event in burst.events.values():
+        for event in summary.events.values():
             if event != previous.get(event.id):
                 self._log.add(event)
 
-    def _build_event(self, burst: _Burst, tally: _Tally) -> Event | None:
+    def _build_event(self, summary: _ChangeSummary, tally: _Tally) -> Event | None:
         group = self._applications.detector.get(parent_of(tally.path))
         is_own_election = group is not None and group.layout == ZOOSCOPE.title
         if tally.ephemeral_count == tally.count < MIN_EPHEMERAL_CHANGES or is_own_election:
             return None
         return Event(
-            burst.kind,
+            summary.kind,
             tally.end,
             "tree",
             earliest=tally.start if tally.start < tally.end else None,
             id=tally.id,
             path=tally.path,
-            name=self._applications.names.get(tally.owner) if burst.kind == "znodes-created" else "",
+            name=self._applications.names.get(tally.owner) if summary.kind == "znodes-created" else "",
             count=tally.count,
-            incomplete=burst.is_incomplete,
+            incomplete=summary.is_incomplete,
             recursive=not tally.is_single_znode,
-            detail=self._find_follow_up(tally.path) if burst.kind == "znodes-changed" else "",
+            detail=self._find_follow_up(tally.path) if summary.kind == "znodes-changed" else "",
         )
 
     def _find_follow_up(self, path: Path) -> str:
@@ -263,12 +264,12 @@ class BurstTracker:
         return warning.message if warning and warning.kind == "follow-up" else ""
 
 
-def _is_update_due(burst: _Burst, now: Ms) -> bool:
-    """All bursts are updated at the same moments, so that the feed changes once for all of them."""
-    start = min(tally.start for tally in burst.tallies.values())
-    is_long_running = now - start > LONG_RUNNING_MS and not burst.has_new_tally
+def _is_update_due(summary: _ChangeSummary, now: Ms) -> bool:
+    """All summaries are updated at the same moments, so that the feed changes once for all of them."""
+    start = min(tally.start for tally in summary.tallies.values())
+    is_long_running = now - start > LONG_RUNNING_MS and not summary.has_new_tally
     interval_ms = LONG_RUNNING_UPDATE_INTERVAL_MS if is_long_running else UPDATE_INTERVAL_MS
-    return now // interval_ms != burst.published_at // interval_ms
+    return now // interval_ms != summary.published_at // interval_ms
 
 
 def _truncate(path: Path, depth: int) -> Path:
