@@ -41,7 +41,7 @@ class Role(Enum):
 
 @dataclass(frozen=True, repr=False)
 class Configuration:
-    """The validated settings, with the contents of their secret files. Those that the `Role` does not need are empty.
+    """The validated settings, with the contents of their secret files. Secrets that the `Role` does not need are empty.
 
     Attributes:
         file: The configuration file, or '' if there is none. The launcher's processes get a copy.

@@ -202,7 +202,7 @@ def sync_roles(user: User, groups: Collection[str]) -> None:
 
 
 def merge_claims(id_token: dict[str, object], userinfo: dict[str, object]) -> dict[str, object]:
-    """Merge the claims of an OIDC provider's two responses. Those of UserInfo take precedence.
+    """Merge the claims of an OIDC provider's two responses. The claims from UserInfo take precedence.
 
     ``email_verified`` vouches only for the address that it came with, so both are taken from one response.
     """

@@ -42,7 +42,7 @@ class Connection(NamedTuple):
 
 
 def find_connection(environ: Mapping[str, str]) -> Connection:
-    """Return the connection that the variables describe, or else that of the instance running on this machine."""
+    """Return the connection that the variables describe, or else a connection to the instance on this machine."""
     url, token, file = (environ.get(f"ZOOSCOPE_{name}", "").strip() for name in ("URL", "TOKEN", "CONNECTION_FILE"))
     url = url.rstrip("/")
     if token and url:

@@ -68,7 +68,7 @@ class Table:
             print("\n".join(lines), file=self._file, flush=True)
 
     def format(self, rows: Iterable[Row]) -> list[str]:
-        """Return the text of each row. That of the table's first row begins with the header."""
+        """Return the text of each row. The text of the table's first row begins with the header."""
         lines = [[escape_invisible("-" if cell in (None, "") else str(cell)) for cell in row] for row in rows]
         if not lines:
             return []

@@ -76,7 +76,10 @@ class ReportDiffs:
         return {index: row for index, row in rows if row["status"] not in omitted}
 
     def _format_new(self, rows: dict[int, Json]) -> Iterator[list[str]]:
-        """Skip the znodes whose diff has been printed. That of a heartbeat would be another one each time."""
+        """Format the diffs of the znodes that have not been printed yet.
+
+        Znodes are compared by path, because a heartbeat would have a different diff each time.
+        """
         new_rows = {index: row for index, row in rows.items() if row["path"] not in self._printed}
         self._printed.update(row["path"] for row in rows.values())
         return (lines for _, lines in self._format(new_rows))

@@ -91,7 +91,7 @@ def _write_bursts(api: Api, dry_run: Json) -> None:
 
 
 def write_alternatives(api: Api, dry_run: Json) -> None:
-    """Print the other moments that a dry run offers, and what its choices concern. Only that of a restore has any."""
+    """Print the other restore points and the choices that a restore's dry run offers. Other dry runs have none."""
     report = dry_run.get("report", {})
     if "bursts" in report:
         _write_bursts(api, dry_run)

@@ -85,7 +85,7 @@ def prepare_run(
 
 
 def format_adopt_command(*arguments: str, variables: Sequence[str] = ("ZOOSCOPE_HOME",)) -> str:
-    """Return a shell command that also sets those of ``variables`` that this process has."""
+    """Return a shell command for ``zooscope adopt`` that passes on each of ``variables`` that is set here."""
     assignments = [f"{name}={shlex.quote(value)}" for name in variables if (value := os.environ.get(name, "").strip())]
     script = Path(sys.executable).with_name("zooscope")
     program = str(script) if script.exists() and shutil.which(script.name) != str(script) else script.name

@@ -68,7 +68,7 @@ def status(application: str | None, table: str | None, terms: str | None, fail_o
 
 
 def _note_other_clusters(api: Api, name: str) -> None:
-    """Keep the status of the first cluster from passing for that of all."""
+    """Name the other clusters, so that the user does not take the first cluster's status for the status of all."""
     others = [
         f"{other['name']} ({other['health']})" for other in api.get("/clusters")["clusters"] if other["name"] != name
     ]

@@ -15,5 +15,5 @@ def is_offered(permission: str) -> bool:
 
 
 def list_offered(permissions: Iterable[str] = (*LAB_PERMISSIONS, *PERMISSIONS)) -> list[str]:
-    """Return those of ``permissions`` that this instance offers. The default is all except ``cluster.view``."""
+    """Return the ``permissions`` that this instance offers. The default is all except ``cluster.view``."""
     return list(filter(is_offered, permissions))

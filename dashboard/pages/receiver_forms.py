@@ -185,7 +185,8 @@ class WebhookForm(ServiceForm):
 
     def clean_url(self) -> str:
         url: str = self.cleaned_data["url"]
-        # A Teams URL cannot be told from that of another Azure workflow, which may want the JSON.
+        # Teams is not checked here. Its URL looks like the URL of any other Azure workflow, which may expect the JSON
+        # of a plain webhook.
         for service in (SlackForm, DingTalkForm, FeishuForm):
             if "url" not in service({"url": url}).errors:  # It would answer with HTTP 200, and could drop the alert.
                 raise forms.ValidationError(f"This URL belongs to {service.title}. Choose that service.")

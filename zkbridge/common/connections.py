@@ -130,7 +130,7 @@ class SetHeartbeat(Request, frozen=True, tag="heartbeat.set"):
     url: str
 
 
-# In every change, ``name`` is that of the cluster.
+# In every change, ``name`` is the name of the cluster.
 ReceiverChange = AddReceiver | RemoveReceiver | SetHeartbeat
 Change = AddConnection | EditConnection | RemoveConnection | ReceiverChange
 

@@ -44,7 +44,7 @@ STALL_TIMEOUT_MS = 60_000
 # One failed probe proves nothing, so a server that is not serving is probed for this long before it is reported.
 SERVER_TIMEOUT_MS = 3_000
 
-# How long to wait for the data of applications. Those that still lack data are then reported as unknown.
+# How long to wait for the data of applications. Applications that still lack data are then reported as unknown.
 APPLICATION_TIMEOUT_MS = 30_000
 
 # An application that has members but no leader may be failing over. It gets this long to finish.

@@ -73,7 +73,7 @@ class Batch:
 
 
 def affected_paths(events: Iterable[WatchEvent]) -> dict[str, None]:
-    """Return the paths to reread: those of the events, and the parents of created or deleted znodes."""
+    """Return the paths to reread: each event's path, and the parents of created or deleted znodes."""
     paths: dict[str, None] = {}
     for event in events:
         if event.kind in ("created", "deleted"):

@@ -23,8 +23,8 @@ def detect_data_loss(differences: Sequence[Difference], get: Callable[[str], Zno
     """Return a problem if the ``differences`` show that the ensemble was restored from a backup or rebuilt.
 
     The ensemble's zxid alone does not reveal a loss, because a restored ensemble soon reaches the old zxid with
-    different transactions. This function compares the zxids in each znode's Stat instead. Those never decrease unless
-    data was lost.
+    different transactions. This function compares the zxids in each znode's Stat instead. These zxids never decrease
+    unless data was lost.
 
     Args:
         differences: How the tree changed while Zooscope was not receiving changes, such as during a disconnection.

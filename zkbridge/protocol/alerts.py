@@ -142,7 +142,7 @@ class AlertRules(Message, frozen=True):
 
     rules: dict[str, RuleTable]
     versions: dict[str, str]
-    """The version of each rule that can be changed. Those of the configuration file have none."""
+    """The version of each rule that can be changed. Rules from the configuration file have no version."""
     receivers: list[str]
     """The receiver names that can be used in a rule's ``to`` field."""
     kinds: dict[str, RuleForm]

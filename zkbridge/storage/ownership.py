@@ -170,7 +170,11 @@ class ClusterDirectories:
         return root / Owner(self._kind, cluster.name).directory_name
 
     def find_run_key(self, cluster: Cluster) -> str:
-        """Return the key of an unnamed run: that of its earlier state, or else one that no other state has."""
+        """Return the cluster key for a run without a name.
+
+        If such a run has stored state for the same tree and credentials before, reuse its key. Otherwise, choose a key
+        that no other state has.
+        """
         new = Owner.from_cluster(cluster, "unnamed-run")
         directories = self.list_all()
         own = [

@@ -137,7 +137,10 @@ class Discovery:
 
     @property
     def config(self) -> str | None:
-        """The configuration in force. A former member that runs standalone still stores that of its ensemble."""
+        """The configuration in force, or '' for a standalone server.
+
+        A former member that now runs standalone still stores its old ensemble's configuration, which no longer applies.
+        """
         config = self._stored_config()
         return "" if config and self._session_mode == "standalone" else config
 

@@ -15,7 +15,8 @@ from typing import NamedTuple
 # A QuorumPacket, its array's header and its node in the queue.
 PACKET_OVERHEAD_BYTES = 80
 
-# Enough that a few large values do not stand for the many small ones that wait behind them.
+# There must be enough samples that a few large values do not inflate the estimate for the many small values behind
+# them.
 HEAD_SAMPLE_COUNT = 100
 MAX_TAIL_SAMPLE_COUNT = 1_000
 
@@ -49,7 +50,8 @@ class LearnerBacklog:
         while self._tail_samples and self._tail_samples[0].zxid <= self._received_zxid:
             self._tail_samples.popleft()
         zxid, tail_bytes = self._received_zxid, 0
-        # A single large sample may be a rare value, which must not stand for all the commits since the previous poll.
+        # Limit each sample to the size of the second largest. A single large sample may be a rare value, and must not
+        # be taken as the size of every commit since the previous poll.
         max_bytes = sorted([0, 0, *(sample.proposal_bytes for sample in self._tail_samples)])[-2]
         for sample in self._tail_samples:
             tail_bytes += (sample.zxid - zxid) * min(sample.proposal_bytes, max_bytes)

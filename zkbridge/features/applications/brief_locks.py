@@ -31,7 +31,8 @@ class NewContenders:
         self._live_ms = 0.0
         # The value of `_live_ms` when each contender appeared, oldest first.
         self._seen_at: OrderedDict[str, Ms] = OrderedDict()
-        # Those that appeared since the last `pop_lasting`, with their ctime if their creation was not observed.
+        # The contenders that appeared since the last `pop_lasting`, with their ctime if their creation was not
+        # observed.
         self._added: dict[str, Ms | None] = {}
 
     def __contains__(self, path: str) -> bool:

@@ -151,7 +151,7 @@ _UNSTARTED_DDL_EFFECT = "No host has started it: they may be down, or not find t
 
 
 class Finding(NamedTuple):
-    """One occurrence of a fault. ``path`` is that of the table, or of the DDL entry."""
+    """One occurrence of a fault. ``path`` is the path of the table, or of the DDL entry."""
 
     fault: Fault
     since: Ms

@@ -372,7 +372,10 @@ def _find_transition(
 
 
 def _check_replicas(root: ZnodeView, collections: Sequence[Collection], is_live: IsLive) -> list[ApplicationProblem]:
-    """Return the problems of shards and replicas. Those that a transition explains count only if it takes too long."""
+    """Return the problems of shards and replicas.
+
+    A problem that a routine transition explains counts only if that transition takes too long.
+    """
     operations = _list_operations(root)
     transitions = []
     # These lists have a collection's name once for each of its affected shards or replicas.

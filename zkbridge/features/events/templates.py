@@ -15,7 +15,7 @@ _SERVER_ROLES = {
     "standalone": "a standalone server",
 }
 
-# The placeholders are defined in `format_event`. Those in the middle of a sentence may be empty.
+# The placeholders are defined in `format_event`. A placeholder in the middle of a sentence may be empty.
 TEMPLATES: dict[EventKind, str] = {
     "server-unreachable": "Server {server}{last_role} became unreachable from Zooscope{detail}",
     "server-not-serving": "Server {server}{last_role} reported that it is not serving requests",

@@ -236,7 +236,7 @@ def list_outage_effects(detector: ApplicationDetector) -> tuple[str, ...]:
 
 
 def _identify_failed_members(group: Group) -> tuple[str, ...]:
-    """Return the names of the missing and the failed members. One hash stands for those beyond the limit."""
+    """Return the names of the missing and the failed members. The names beyond the limit are replaced by one hash."""
     failed = {name for finding in group.problems if not finding.key for name in finding.subjects}
     names = sorted(failed | {stable_name(member.name) for member in group.missing_members})
     if excess := names[MAX_PROBLEM_MEMBERS:]:
@@ -260,7 +260,8 @@ def _build_problems(group: Group, departed: Container[str]) -> Iterator[Problem]
         yield replace(
             problem,
             id=f"{problem.id}:{key}" if key else problem.id,
-            # The usual impact is that of a failed member. A warning with a key of its own has another cause.
+            # The default impact describes a failed member. A warning that has its own key has a different cause, so it
+            # gets a general text.
             impact=_CRITICAL_IMPACT if severity == "critical" else _OTHER_IMPACT if key else problem.impact,
             application=name.replace("`", ""),
             is_dismissible=can_forget and not key,

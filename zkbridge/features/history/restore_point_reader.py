@@ -155,7 +155,7 @@ SELECT path(parent, name), written, equal FROM (
 ) JOIN pairs USING (key)
 """
 
-# Every change that is still known, including those of which only the end of an archived version remains.
+# Selects every change that is still known. That includes a change that remains only as the end of an archived version.
 _KNOWN_CHANGES = """(
     SELECT zxid, number, time_ms, since_ms FROM changes WHERE {where}
     UNION ALL SELECT zxid, number, time_ms, since_ms FROM archive WHERE {where}

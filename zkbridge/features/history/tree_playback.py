@@ -279,7 +279,8 @@ class _TreeReplayer:
         path = _path_of(row)
         touched = {path, row.parent}
         if row.kind == "deleted":
-            # A child that was deleted without an event can have its row after that of its parent.
+            # Remove the znode's descendants too. If a child was deleted without an event, its row can come after the
+            # row of its parent's deletion.
             for difference in self._tree.apply({path: None}):
                 self._states.pop(difference.path, None)
                 touched.add(difference.path)

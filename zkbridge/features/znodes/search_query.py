@@ -150,7 +150,7 @@ class SearchCommand:
         return [unpack(result).data if isinstance(result, bytes) else b"" for result in results]
 
     async def _check_previews(self, paths: Sequence[str]) -> list[bytes]:
-        """Return the current previews like `_read_values`, but take those of unchanged znodes from the mirror."""
+        """Return the current previews like `_read_values`, but use the mirror's for unchanged znodes."""
         znodes = [self._tree.get(path) or Znode() for path in paths]
         stats = await self._client.bulk.read_without_data(paths, [znode.data_length for znode in znodes])
         previews = {}

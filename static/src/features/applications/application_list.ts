@@ -25,7 +25,7 @@ const MAX_RENDERED_ROWS = 300;
 /** How often to redraw the leader bars. Each shows who led an application during the last hours. */
 const LEADER_BAR_INTERVAL_MS = 10_000;
 
-/** The detected applications. Those that need attention come first. */
+/** The detected applications. The applications that need attention come first. */
 @customElement("zs-application-list")
 export class ApplicationList extends AppComponent {
   /** Many applications of one layout collapse into a single row. */

@@ -1,4 +1,4 @@
-// The details of an application, on its page. Those of an unrecognized layout are in the inspector.
+// The details of an application, on its page. The details of an unrecognized layout are in the inspector.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { clusterUrl } from "../../api/urls";

@@ -225,7 +225,7 @@ export class HistoryList {
       ${hiddenCount > 0 ? this.renderExpandButton(id, `Show all (${pluralize(hiddenCount, "line")} more)`) : nothing}`;
   }
 
-  /** Renders several related deletions, such as those of one subtree, as a single entry. */
+  /** Renders several related deletions, such as the deletions of one subtree, as a single entry. */
   private renderDeletions(group: HistoryGroup): TemplateResult {
     const changes = group.map(({ change }) => change);
     const newest = group[0].change;

@@ -9,7 +9,7 @@ import { checkbox } from "../../ui/form_fields";
 
 export type Operation = "copy" | "move" | "import" | "upload" | "restore";
 
-/** The request of a copy, move, import, upload or restore. The field names are those of the API. */
+/** The request of a copy, move, import, upload or restore. The field names are the same as in the API. */
 export interface PlanParameters {
   path: string;
   to?: string | null;

@@ -14,7 +14,9 @@ const END_CAUSE_LABELS: Record<string, string> = {
   disconnected: "disconnected",
 };
 
-/** Formats a client's address. Zooscope polls the servers for addresses, so it can miss that of a short session. */
+/**
+ * Formats a client's address. Zooscope polls the servers for addresses, so it can miss the address of a short session.
+ */
 export function formatClientAddress(address?: string): string {
   return `Client address: ${address ? escapeInvisible(address) : "unknown"}.`;
 }

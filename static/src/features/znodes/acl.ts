@@ -76,7 +76,7 @@ export type ZooscopeIdentities = readonly (readonly [scheme: string, name: strin
 /** Whether an ACL entry applies to Zooscope's session. */
 type IdentityMatch = "yes" | "maybe" | "no";
 
-/** Returns the ways in which an ACL would lock out clients or Zooscope. Those that affect everyone come first. */
+/** Returns the ways in which an ACL would lock out clients or Zooscope. Lockouts that affect everyone come first. */
 export function findLockouts(entries: readonly AclEntry[], identities: ZooscopeIdentities = null): Lockout[] {
   const readAccess = checkAccess(entries, "r", identities);
   const adminAccess = checkAccess(entries, "a", identities);

@@ -1,4 +1,4 @@
-// Asks every server for its watches, and lists those of one session or one znode.
+// Asks every server for its watches, and lists the watches of one session or one znode.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import type { ApiClient } from "../../api/client";

@@ -78,7 +78,7 @@ class Reader:
 
         Args:
             counts: The number of children of each znode, from its Stat.
-            list_all: Whether the user has consented to long lists. Those are read on a separate session.
+            list_all: Whether the user has consented to long lists. Such lists are read on a separate session.
         """
         failed = set(self._failed_listings)
         short = [path for path, count in counts.items() if not long_lists.is_long(count) and hash(path) not in failed]

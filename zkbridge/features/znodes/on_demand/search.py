@@ -1,4 +1,4 @@
-"""Search by walking the ensemble. Unlike those of the mirror, the results do not follow later changes."""
+"""Search by walking the ensemble. Unlike the results from the mirror, these do not follow later changes."""
 
 from __future__ import annotations
 
