@@ -63,7 +63,7 @@ class FrequentZnodes:
         self._restore_point_ms = restore_point_ms
 
     def includes(self, path: str, past: ZnodeItem | None, current: ZnodeItem | None) -> bool:
-        # A frequently written znode counts only if it still exists. If it was deleted, the restore must bring it back,
+        # A frequently written znode counts only if it still exists. If it was deleted, the restore must re-create it,
         # or the application cannot continue to write it.
         if current and path in self._written:
             return True

@@ -58,7 +58,7 @@ _OUTAGE_EFFECTS = {
     "election": "No leader can be elected, and the current one may step down.",
     "lock": "Locks cannot be acquired or released, and their holders cannot be sure that they still hold them.",
 }
-_MEMBERSHIP_OUTAGE_EFFECT = "Members cannot join, and clients are not told when a member fails."
+_MEMBERSHIP_OUTAGE_EFFECT = "Members cannot join, and clients are not notified when a member fails."
 _MAX_NAMED_APPLICATIONS = 5
 
 # Long enough to learn why a session has ended, and for the pending period after that.

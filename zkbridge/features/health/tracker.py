@@ -32,7 +32,7 @@ FLAPPING_WINDOW_PERIODS = 10
 FLAPPING_RECOVERY_PERIODS = 4
 
 VANISHED_RETENTION_MS = 24 * 3_600_000
-VANISHED_REASON = "The application's znodes are gone, so Zooscope cannot tell whether the application has recovered."
+VANISHED_REASON = "The application's znodes are gone, so Zooscope does not know whether it has recovered."
 
 
 class _Entry(msgspec.Struct):

@@ -139,8 +139,8 @@ UNION ALL SELECT path(parent, name), key, end_ms, if(is_deleted, 'deleted', 'dat
 FROM archived WHERE key IN (FROM selected) ORDER BY key DESC
 """
 
-# Selects the deleted values that undoing the recursive delete at $first would not bring back (`lost`). Each is paired
-# with the value that the restore would bring back at the same path instead (`kept`), if the two are equal.
+# Selects the deleted values that undoing the recursive delete at $first would not recover (`lost`). Each is paired
+# with the value that the restore would recover at the same path instead (`kept`), if the two are equal.
 _SELECT_DELETED_VALUES = f"""
 WITH {_COMMON_TABLES}, pairs AS (
     SELECT lost.key, written: coalesce(lost.written, lost.key),

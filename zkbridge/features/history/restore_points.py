@@ -157,7 +157,7 @@ class RestorePointCommands:
     async def _find_clean_deletion(self, path: Path) -> RestorePoint | None:
         """Return the restore point just before the last deletion of ``path``, if that is clearly what the user wants.
 
-        Return None if ``path`` exists, if the deletion happened during a gap, or if that restore would not bring back
+        Return None if ``path`` exists, if the deletion happened during a gap, or if that restore would not recover
         every value that was deleted under ``path`` from one day earlier on. The user must then choose a burst.
         """
         query = ReadChanges(path, kind="deleted", latest=True, limit=1, include_data=False, include_archive=True)
@@ -172,7 +172,7 @@ class RestorePointCommands:
         return RestorePoint(format_change_id(rows[0]), past.time_ms)
 
     async def _are_deleted_values_equal(self, query: messages.ReadDeletedValues) -> bool:
-        """Return whether the restore would bring back an equal value for each deleted value that ``query`` finds.
+        """Return whether the restore would recover an equal value for each deleted value that ``query`` finds.
 
         Restricted values never count as equal, because the answer would reveal something about them.
         """
