@@ -35,7 +35,7 @@ help:
 	@echo "  make dev                Like make demo, but restart processes and reload open pages when the source changes"
 	@echo "  make test               Run the unit tests and ten end-to-end journeys"
 	@echo "  make test-integration   Run the tests with real servers, processes and a browser"
-	@echo "  make check              Run ruff, mypy, Prettier, oxlint and tsc"
+	@echo "  make check              Run the linters, the type checkers and the architecture rules"
 	@echo "  make docs               Build the documentation site in build/docs/"
 	@echo "  make release            Build a wheel and a source distribution in dist/; both include the front end"
 	@echo "  make help-all           Also list the other test suites and the maintenance targets"
