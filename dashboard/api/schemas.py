@@ -72,7 +72,8 @@ class Znode(Message, frozen=True):
     acl: list[Entry] | None = None
     # 'not-cached' if the ensemble is unavailable and Zooscope has no cached copy of the data.
     missing_reason: MissingDataReason = ""
-    # What to know before changing or creating the znode.
+    # A warning if the znode is in an application's subtree where a change can damage the application, is ignored by
+    # it, or needs another step to take effect. It also applies to creating the znode.
     write_warning: WriteWarning | None = None
 
 

@@ -43,7 +43,9 @@ class UploadSpace:
     """Enforce a disk quota for uploaded files. A file counts against the quota until it is closed."""
 
     def __init__(self) -> None:
-        # Weak, because a request can end without an error and without a job, for example if it repeats an earlier one.
+        # The keys are weak references, so that a file that nobody closes stops counting once it is garbage-collected.
+        # Normally, the job closes the file, or `receive` does after an error. But a request can end without an error
+        # and without a job, for example if it repeats an earlier request with the same idempotency key.
         self._reservations = WeakKeyDictionary[IO[bytes], _Reservation]()
 
     @asynccontextmanager

@@ -1,6 +1,8 @@
 """Load the two versions of the znode in one row of a report.
 
-A report has no values, so they are read when they are shown, with the permissions that the user has then.
+A *report* is the result of a job, such as the dry run of a copy or a diff, and each of its rows is about one znode.
+The report does not contain the znodes' data. The data is read when a row is shown, with the permissions that the user
+has at that time.
 """
 
 from __future__ import annotations
@@ -47,7 +49,8 @@ class RowValues(msgspec.Struct, frozen=True):
 async def read_plan_values(report: dict[str, Any], row: dict[str, Any], target: Side, source: Side | None) -> RowValues:
     """Read a row of a dry run. ``source`` is None for a file. Raise `CallError` if a bridge cannot answer."""
     side = source if source and row.get("source") else target
-    # A row that would write nothing has no revisions.
+    # The revisions are the Stat fields that the dry run saw, first of the old side and then of the new side. They show
+    # whether the znode has changed since. A row that would write nothing has no revisions.
     planned = msgspec.convert(row.get("revisions", []), list[Revision | None])
     path = join_path(side.root, row["path"])
     old = _describe("live", path, await side.client.read_znode(path), planned[:1])

@@ -1,4 +1,7 @@
-"""Batch the writes of a transfer, in an order in which no ACL blocks a later write or exposes its data."""
+"""Batch the writes of a transfer, in an order in which no ACL blocks a later write or exposes its data.
+
+A *transfer* is a job that copies, imports or restores a subtree.
+"""
 
 from __future__ import annotations
 
@@ -171,7 +174,9 @@ class TreeWriter:
 def _swap(data: Write, acl: Write) -> tuple[Write, Write]:
     """Reorder a znode's data write and ACL change so that the ACL change comes first.
 
-    Each returned write expects the revision that the znode will have when that write is applied.
+    Each returned write expects the revision that the znode will have when that write is applied. A *revision* holds the
+    fields of the Stat that show whether a znode has changed. For example, if the ACL change expects aversion 3, the
+    data write that follows it expects aversion 4.
     """
     revision = data.step.revision
     assert revision is not None

@@ -1,4 +1,8 @@
-"""Turn the result of a declaration into a `Group`, with its leader, problems and message."""
+"""Turn the result of a declaration into a `Group`, with its leader, problems and message.
+
+A *declaration* describes how to recognize one application, such as Kafka, and how to read its status from its znodes.
+A *group* is one application, election, lock or registry that was detected in the tree.
+"""
 
 from __future__ import annotations
 
@@ -94,10 +98,13 @@ class GroupBuilder:
         # Since when each group has been choosing a leader.
         self._electing_since: dict[str, Ms] = {}
         self._deadlines: dict[str, Deadlines] = {}
-        # By group, `ReadContext.faults` and `ReadContext.roles` of its last evaluation.
+        # By group, what its last evaluation recorded: since when each fault has been seen (`ReadContext.faults`), and
+        # how each role, such as the leader's, has recently changed hands (`ReadContext.roles`).
         self._faults: dict[str, dict[tuple[str, str], Ms]] = {}
         self._roles: dict[str, dict[str, Role]] = {}
-        # By group, the znodes that were suspect when it was first read, and still are. See `undecided_groups`.
+        # By group, the znodes that were suspect when the group was first read, and still are. A znode is *suspect* if
+        # it has a fault that has not lasted long enough to be a problem yet. Zooscope did not see these faults begin,
+        # so each may be old or may be about to end. `undecided_groups` lists the groups that have such znodes.
         self._first_suspects: dict[str, set[str]] = {}
         self._shard_leaders: dict[str, Mapping[str, str]] = {}
 
@@ -203,7 +210,9 @@ class GroupBuilder:
         elif has_all_members and not status.has_external_members:
             due_ms = self._track_election(group, declaration, now, is_new=is_new)
             phase = "election" if path in self._electing_since else "stopped"
-            # A handover gets more time than an election, but cannot end the problem of one that has failed.
+            # During a handover or a start, the application may lack a leader until `leader_due_ms`, which can be later
+            # than an election's deadline. If an election is already overdue, that extra time is not granted, because
+            # it would resolve the problem of the missing leader.
             if status.leader_due_ms > due_ms and not deadlines.is_overdue("election", now):
                 phase, due_ms = "handover", status.leader_due_ms
             conditions[:0] = _check_presence(declaration, status, group, phase, due_ms)
@@ -267,7 +276,9 @@ class GroupBuilder:
         due_times += [at for at in self._required_znodes.get_deadlines(path).values() if at > context.now_ms]
         if (due_at := min([context.expires_at_ms, *due_times])) < math.inf:
             self._due_at[path] = due_at
-        if is_waiting_for_data:  # What the declaration did not mention may still be there.
+        if is_waiting_for_data:
+            # Some znode data has not been read yet, so the declaration may have missed faults and roles that still
+            # exist. Keep the earlier ones too.
             self._faults.setdefault(path, {}).update(context.faults)
             self._roles.setdefault(path, {}).update(context.roles)
         else:
@@ -290,7 +301,9 @@ class GroupBuilder:
 
     def _track_election(self, group: Group, declaration: Declaration, now: Ms, *, is_new: bool) -> Ms:
         """Return when the group's ongoing election should be over, or 0 if there is none."""
-        # A queue has a leader as soon as it has a member. If the leader's is the only znode, standbys are invisible.
+        # An ordered election (a queue) needs no time to elect, because its first member leads at once. If an
+        # application is not nested, its leader's znode may be its only znode. Its standbys then have no znodes, so
+        # there may be candidates even though the group has no members.
         may_have_candidates = bool(group.members) or not declaration.is_nested
         if group.leader or group.kind != "election" or declaration.is_ordered or not may_have_candidates:
             self._electing_since.pop(group.path, None)
@@ -425,7 +438,11 @@ def _find_leader(declaration: Declaration, status: ApplicationStatus, members: l
 def _is_contested(
     root: ZnodeView, declaration: Declaration, status: ApplicationStatus, leader: Member | None, members: list[Member]
 ) -> bool:
-    """A recipe does not show what its leader is for. It may be meant to change hands all the time."""
+    """Return whether the leadership changes hands so fast that it should count as vacant.
+
+    This is never reported for a recipe, which is a generic layout that does not tell which software uses it. The
+    purpose of a recipe's leader is unknown, so its leadership may be meant to change hands all the time.
+    """
     if declaration.kind != "election" or declaration in RECIPES or status.has_external_members:
         return False
     holder = leader and (leader.path, leader.session, status.leader.znode.czxid if status.leader else 0)

@@ -156,7 +156,8 @@ class SessionExpiryCommands:
                 "invalid-state", "Another request is already expiring this session.", "Check whether it still exists."
             )
         ephemeral_paths = self._tree.owners.get(session, ())
-        # The web process's list also has /zookeeper, and applies even if the bridge's configuration differs.
+        # The web process sends its own list of protected paths with the request: /zookeeper, and the protected paths in
+        # its configuration. That list applies even if the bridge is configured with different protected paths.
         if error := find_protected_error(ephemeral_paths, request.protected_paths):
             raise CommandError(error.code, error.message, error.hint)
         change_description = (

@@ -36,7 +36,8 @@ class TracingFeature:
 
     Attributes:
         client_traced: Sent with each trace that the proxy reports.
-        changed: Sent when the assessment of a client has changed, or the proxy has reconnected.
+        changed: Sent when the assessment of a client has changed, or the proxy has reconnected. The *assessment* is
+            Zooscope's verdict on how the client takes part in a leader election.
     """
 
     _services: Services

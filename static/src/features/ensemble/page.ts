@@ -39,7 +39,8 @@ export class ServersPage extends AppComponent {
     const chartsAboveTable = showsTableFirst ? nothing : charts;
     const chartsBelowTable = showsTableFirst ? charts : nothing;
 
-    // These three sections could reveal the answer to an open classroom question.
+    // In the teaching lab, a class can be asked a question about the cluster. While the question is open, hide the
+    // server cards, the maintenance actions and the leader history, because they could reveal the answer.
     const hidesExplanations = overviewHooks.hidesExplanations(view);
     const serverCards = showsTableFirst || hidesExplanations ? nothing : renderServerCards(view);
     const maintenanceActions = hidesExplanations ? nothing : this.renderActions();

@@ -99,12 +99,18 @@ export class RuleDialog extends Dialog {
     return this.ruleSet.rules[this.originalName ?? ""] as RuleConfig | undefined;
   }
 
-  /** Undefined for a kind of a later release. */
+  /**
+   * The description of the form for this kind of rule, such as "lag". It is undefined if this release of Zooscope does
+   * not know the kind, because a later release saved the rule.
+   */
   private get kindForm(): RuleForm | undefined {
     return this.ruleSet.kinds[this.draft.kind];
   }
 
-  /** The fields that are specific to this kind of rule. A saved `clear` is shown, because it limits the threshold. */
+  /**
+   * The fields that are specific to this kind of rule. `clear` is the value at which the problem resolves, as in "fire
+   * above 500, clear at 100". Its field is shown only if the saved rule has it, because it then limits the threshold.
+   */
   private get kindFields(): Field[] {
     return [...(this.kindForm?.fields ?? []), ...(this.saved?.["clear"] === undefined ? [] : [CLEAR_FIELD])];
   }
@@ -258,7 +264,9 @@ export class RuleDialog extends Dialog {
     return html`<fieldset class="choices">
       <legend>Receivers</legend>
       ${checkboxes}
-      <p class="field-message">${selected.length ? nothing : "If you select none, the routes choose the receivers."}</p>
+      <p class="field-message">
+        ${selected.length ? nothing : "If you select none, the notification routes choose the receivers."}
+      </p>
     </fieldset>`;
   }
 
@@ -298,6 +306,7 @@ function renderTestResult(result: RuleTestResult): TemplateResult {
   // Each receiver maps to an error message, or to "" on success.
   const deliveries = Object.entries(result.deliveries ?? {});
   const failures = deliveries.filter(([, error]) => error);
+  // A webhook that accepted the notification is listed with its HTTP status, instead of being counted as delivered.
   const answers = Object.entries(result.http_statuses ?? {});
   const successCount = deliveries.length - failures.length - answers.length;
   const successMessage = `Test notification delivered to ${pluralize(successCount, "receiver")}.`;

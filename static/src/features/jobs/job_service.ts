@@ -236,7 +236,10 @@ function withListAll<Request>(request: Request): Request {
   return { ...request, [name]: { ...parts[name], list_all: true } };
 }
 
-/** Returns a dry run without its plan, because a plan can be applied only once. */
+/**
+ * Returns a dry run without its plan. The plan describes the changes that a later job can apply by passing the dry
+ * run's ID as `dry_run_id`, and it can be applied only once.
+ */
 function withoutPlan(dryRun: Job): Job {
   const used = { ...dryRun };
   delete used.plan;

@@ -108,7 +108,8 @@ export class BulkDeleteDialog extends Dialog {
     const { total, error } = this.counter;
     const isCounting = (!total && !error) || this.plans.isRunning || this.hiddenAcls.isRunning;
     const subtreeCount = this.subtreePaths.length;
-    // The dry runs of the subtrees have their own warnings.
+    // Only the znodes without children are passed to `renderWriteWarning`, which warns about changing an application's
+    // znodes. For the subtrees, `plans` shows the warnings from their dry runs.
     const subtrees = new Set(this.subtreePaths);
     const leaves = this.paths.filter((path) => !subtrees.has(path));
     // Until the count arrives, use the numbers of children that the znodes had when they were selected.
