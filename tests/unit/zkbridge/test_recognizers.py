@@ -89,6 +89,9 @@ def test_exception_of_a_recognizer_reaches_the_caller(functions: dict[str, objec
         (WORKERS, {"/acme": Ephemeral(0)}, "session"),
         (Declaration("Acme", "workers/.+", "cluster"), ZNODES, "cluster"),
         (Declaration("Acme", "workers/(", "membership"), ZNODES, "pattern"),
+        (Declaration("Acme", "/workers/.+", "membership"), ZNODES, "/workers"),
+        (Declaration("Acme", "workers/n_{SEQUENCE}", "membership"), ZNODES, "n_"),
+        (Declaration("Acme", ["workers/.+"], "membership"), ZNODES, "one string"),
         (INVALID_PATTERN, ZNODES, "literal"),
     ],
 )

@@ -43,6 +43,13 @@ def validate_declaration(declaration: object) -> None:
     if declaration.kind not in kinds:
         names = ", ".join(filter(None, kinds))
         raise ValueError(f"{declaration.title} has the unknown kind {declaration.kind!r}. Use one of: {names}.")
+    for patterns in (declaration.patterns, declaration.anchors, *declaration.rows):
+        # A pattern with a leading slash, or with a placeholder outside an f-string, would silently match nothing.
+        if not isinstance(patterns, str) or re.search(r"(^|\s)/|\{(SEQUENCE|UUID)\}", patterns):
+            raise ValueError(
+                f"{declaration.title} has the invalid patterns {patterns!r}. Write them as one string of relative "
+                'paths, such as "nodes/.+ master" or f"leader/n_{SEQUENCE}".'
+            )
     try:
         DeclarationIndex([declaration])
         PatternIndex(declaration.rows.items())

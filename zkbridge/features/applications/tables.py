@@ -45,8 +45,10 @@ class Table(msgspec.Struct, frozen=True, eq=False):
 
     def make_row(self, path: Path, state: HealthStatus, status: str, *values: object) -> Row:
         """Build a row from ``values``, given in column order. Omitted values and invalid numbers become None."""
-        if state not in STATES_BY_SEVERITY or len(values) > len(self.columns):
-            raise ValueError(f"A row of the table {self.id!r} has an invalid state or too many values.")
+        if state not in STATES_BY_SEVERITY:
+            raise ValueError(f"A row has the unknown state {state!r}. Use one of: {', '.join(STATES_BY_SEVERITY)}.")
+        if len(values) > len(self.columns):
+            raise ValueError(f"A row of the table {self.id!r} has more values than the table has columns.")
         cells: list[Cell] = [None] * len(self.columns)
         for index, value in enumerate(values):
             if self.columns[index].type == "text":
