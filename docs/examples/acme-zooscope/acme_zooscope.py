@@ -10,7 +10,7 @@ def read(root, matches):
         return None  # Another application also uses 'nodes' or 'master'.
     nodes, jobs = list(root["nodes"]), root["queue"].names
     return ApplicationStatus(
-        members=[(node, node.json.get("host", node.name)) for node in nodes],
+        members=[(node, str(node.json.get("host", node.name))) for node in nodes],
         leader=root["master"],
         notes={node.path: f"version {node.json.get('version', '?')}" for node in nodes},
         message=f"Queued jobs: {len(jobs)}.",
@@ -20,7 +20,7 @@ def read(root, matches):
 
 def list_jobs(root, job):
     attempts = job.json.get("attempts")
-    if attempts is None:
+    if not isinstance(attempts, int):  # Any client can write a znode, so check the type of each value.
         yield JOBS.make_unknown_row(job.path, job.name)
     elif attempts > 3:
         yield JOBS.make_row(job.path, "warning", "Retrying", job.name, attempts)
