@@ -26,7 +26,8 @@ TOMBSTONE_RETENTION_MS = 600_000
 # A process that restarts after a crash joins before its old session expires, by default at most this long before.
 _MAX_OVERLAP_MS = 40_000
 
-_MAX_GROUPS = 17
+# Enough for a class in which every student has an election.
+_MAX_GROUPS = 64
 
 
 class Slot(msgspec.Struct):
@@ -207,6 +208,11 @@ class SlotTracker:
             self._groups.pop(self._main_path, None)
             self._main_path = self._detector.main_group()
         self.get(self._main_path, now)
+        # In the lab, a user often opens an election only after its failover, and expects to see the former leader.
+        for path in changed_groups if self._is_main_fixed else ():
+            group = self._detector.get(path)
+            if group is not None and group.is_queue and path not in self._groups and len(self._groups) < _MAX_GROUPS:
+                self.get(path, now)
         for group_slots in self:
             if group_slots.path in changed_groups:
                 group_slots.update(self._detector.get(group_slots.path), self.get_member_id, now)

@@ -94,7 +94,11 @@ class TracedClientNarrator:
         notifications = (
             step
             for step in trace.steps
-            if (step.operation, step.path) == ("event: NodeDeleted", deletion.path)
+            if (
+                # An older event is about an earlier znode with this path, from before the election was recreated.
+                (step.operation, step.path) == ("event: NodeDeleted", deletion.path)
+                and step.at > deletion.at - _TRACE_WAIT_MS
+            )
             or (
                 (step.operation, step.path) == ("event: NodeChildrenChanged", deletion.group)
                 and abs(step.at - deletion.at) < _TIME_TOLERANCE_MS
@@ -102,7 +106,7 @@ class TracedClientNarrator:
         )
         if (notification := next(notifications, None)) is None:
             return
-        reaction_id = f"{session} {deletion.id}"
+        reaction_id = f"{session} {notification.at}"  # One change of the children can stand for several deletions.
         fired = self._log.get(("fired", reaction_id))
         if fired is None:
             fired = ev.WatchFired(notification.at, session, deletion.path, deletion.group)

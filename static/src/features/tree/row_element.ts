@@ -175,7 +175,9 @@ function renderName(name: string, depth: number, isSequential: boolean, tooltip:
 function renderInfo(row: ChildRow): TemplateResult | string {
   const { children = 0, size, version } = row;
   // In the lab, a client without a name of its own is named after its znode.
-  const owner = row.name.endsWith(row.owner_name?.replace(/^…/, "") ?? "") && row.sequential ? "" : row.owner_name;
+  const ownerName = row.owner_name ?? "";
+  const isNamedAfterRow = ownerName.startsWith("…") ? row.name.endsWith(ownerName.slice(1)) : ownerName === row.name;
+  const owner = isNamedAfterRow && row.sequential ? "" : ownerName;
   if (row.unreadable) return "unreadable";
   if (row.is_leader || owner)
     return html`${row.is_leader ? CROWN_ICON : nothing}${owner ? html`<bdi>${escapeInvisible(owner)}</bdi>` : nothing}`;

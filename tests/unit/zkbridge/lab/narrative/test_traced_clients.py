@@ -18,7 +18,6 @@ def start(count: int = 2) -> SimulatedCluster:
     cluster.start_nodes(1)
     for session in range(FIRST, FIRST + count):
         cluster.create_sequential("/election", "node_", b"", session)
-    cluster.value("diagram?group=/election")
     trace(cluster, FIRST)
     return cluster.advance(5_000)
 
@@ -54,6 +53,15 @@ def test_killed_leader_is_followed_by_the_expiry_the_watch_and_the_new_leader(is
         ("0x72", "watch"),
         ("0x72", "elected"),
     ]
+
+
+def test_watch_event_for_an_earlier_znode_with_the_same_path_is_ignored() -> None:
+    cluster = start()
+    trace(cluster, 0x99, ("event: NodeDeleted", LEADER_PATH))
+    cluster.advance(10_000).delete(LEADER_PATH)
+    events = cluster.advance(5_000).value("timeline?group=/election").events.values()
+    assert "fired" not in cluster.headline
+    assert "watch" not in {event.kind for event in events if event.at > cluster.now - 16_000}
 
 
 def test_closed_session_is_reported_although_its_trace_arrives_late() -> None:
