@@ -31,7 +31,7 @@ function fiveServers(): SampleParts {
   ];
   return ensembleSample(servers, [
     "A quorum is 3 of 5: more than half of the voters.",
-    "If one more server fails, the quorum is lost: writes fail and sessions stop expiring.",
+    "If one more server fails, the quorum is lost: reads and writes fail, and sessions stop expiring.",
   ]);
 }
 

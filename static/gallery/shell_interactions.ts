@@ -28,7 +28,7 @@ export function replayInteractions(
     toasts.add(
       "problem",
       "Kill server 1: failed.",
-      "Without server 1, only 1 of 3 servers would be up, and a quorum needs 2. Writes would fail until a " +
+      "Without server 1, only 1 of 3 servers would be up, and a quorum needs 2. Reads and writes would fail until a " +
         "server is restarted. Start another server first, or confirm to proceed anyway.",
     );
 }

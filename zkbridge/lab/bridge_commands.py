@@ -254,7 +254,7 @@ class LabCommands:
                 "would-lose-quorum",
                 f"Without server {server.id}, only {rule.count_units(remaining)} of {rule.size} {rule.unit} "
                 f"would be up{qualifier}, and a quorum needs {rule.required}. "
-                "Writes would fail until a server is restarted.",
+                "Reads and writes would fail until a server is restarted.",
                 "Start another server first, or confirm to proceed anyway.",
             )
 

@@ -52,7 +52,7 @@ def describe_quorum_loss(
     reachable = rule.count_units(connected)
     return (
         f"At most {reachable} of {rule.size} {rule.unit} could still reach each other, and a quorum needs "
-        f"{rule.required}. Writes would fail until the partition heals."
+        f"{rule.required}. Reads and writes would fail until the partition heals."
     )
 
 

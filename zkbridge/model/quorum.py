@@ -305,7 +305,9 @@ def _describe_tolerance(
         subject = "it" if len(critical) == 1 else "any one of them"
         sentences.append(f"The quorum depends on {_format_servers(critical)} and is lost if {subject} fails.")
     else:
-        sentences.append("If one more server fails, the quorum is lost: writes fail and sessions stop expiring.")
+        sentences.append(
+            "If one more server fails, the quorum is lost: reads and writes fail, and sessions stop expiring."
+        )
     if best_case_failures > tolerance:
         sentences.append(f"In the best case, the quorum survives {format_count(best_case_failures, 'failure')}.")
     if not rule.groups and rule.size % 2 == 0:
@@ -328,7 +330,7 @@ def _describe_shortfall(rule: QuorumRule, quorum: Quorum, up: Collection[str]) -
         for group in rule.groups
         if group.weight and not group.has_majority(up)
     ]
-    return [f"Writes fail: {format_list(short_groups[:_MAX_NAMED_SERVERS])}."]
+    return [f"Reads and writes fail: {format_list(short_groups[:_MAX_NAMED_SERVERS])}."]
 
 
 def _describe_non_voting(

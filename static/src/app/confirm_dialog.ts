@@ -71,7 +71,7 @@ function getRollingRestartConfirmation(warning: string, view: ViewState): Confir
   const isDemoLab = Boolean(view.status?.lab);
   const paragraphs = [
     "Servers restart one at a time, the leader last. Each restart waits until the previous server has rejoined.",
-    "When the leader restarts, writes fail until a new leader is elected.",
+    "When the leader restarts, reads and writes fail until a new leader is elected.",
     isDemoLab
       ? "Clients reconnect to another server and keep their sessions."
       : "Zooscope does not restart the servers. It shows which one you can restart next.",

@@ -73,7 +73,7 @@ function describeStatus(status: Status): string {
     case "on-demand":
       return `Zooscope reads only the znodes that you open. ${status.on_demand?.message ?? ""}`;
     case "no-quorum":
-      return "Too few servers are up. Writes fail and sessions do not expire.";
+      return "Too few servers are up. Reads and writes fail, and sessions do not expire.";
     case "live": {
       const { name, detail } = describeChangeSource(status);
       return `${name}. ${detail}`;

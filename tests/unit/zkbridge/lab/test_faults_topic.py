@@ -8,7 +8,7 @@ from zkbridge.lab.node_names import get_node_name
 
 QUORUM_WARNING = (
     "At most 1 of 3 servers could still reach each other, and a quorum needs 2. "
-    "Writes would fail until the partition heals."
+    "Reads and writes would fail until the partition heals."
 )
 
 

@@ -88,7 +88,7 @@ def test_summary_names_groups_without_majority() -> None:
     summary = summarize(grouped_members("123", "456", "789"), "1234")
     assert (summary.status, summary.verdict) == ("4 of 9 up", "no quorum")
     shortfall = "group 2 has weight 1 but needs 2 and group 3 has weight 0 but needs 2"
-    assert f"Writes fail: {shortfall}." in summary.sentences
+    assert f"Reads and writes fail: {shortfall}." in summary.sentences
 
 
 def test_summary_names_critical_server() -> None:
