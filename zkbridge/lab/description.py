@@ -54,7 +54,7 @@ class LabInfo(msgspec.Struct, frozen=True):
         """Return the lab's `ClusterProfile`. The election and registry paths are left empty if they are hidden."""
         return ClusterProfile(
             is_managed=True,
-            reports_bursts=False,  # The summary lists each change.
+            summarizes_changes=False,  # The summary lists each change.
             names_members_by_host=False,  # Nodes report their own names.
             remembers_zxids=False,  # The lab's data does not outlive a run.
             tick_ms=self.tick_ms,

@@ -27,7 +27,7 @@ class ClusterProfile:
         is_managed: Zooscope started the cluster's processes, and can restart them.
         is_data_directory: The tree and the history are read from the files in a ZooKeeper data directory, so nothing
             is recorded.
-        reports_bursts: Znode changes are summarized as events.
+        summarizes_changes: Znode changes are summarized as events.
         names_members_by_host: Members without a name are named after their clients' hosts.
         remembers_zxids: Data that is lost while Zooscope is stopped is detected after the next start.
         tick_ms: The servers' tickTime, or 0 if it is not known.
@@ -39,7 +39,7 @@ class ClusterProfile:
 
     is_managed: bool = False
     is_data_directory: bool = False
-    reports_bursts: bool = True
+    summarizes_changes: bool = True
     names_members_by_host: bool = True
     remembers_zxids: bool = True
     tick_ms: int = 0

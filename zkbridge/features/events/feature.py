@@ -26,7 +26,7 @@ class EventsFeature:
             self.log.add(self._start)
 
         context.event_observed.connect(self.log.add)
-        if context.profile.reports_bursts:
+        if context.profile.summarizes_changes:
             summaries = ChangeSummaryTracker(self.log, applications)
             context.inputs.changes.connect(lambda changes, now_ms: summaries.add(changes))
             context.inputs.tick.connect(summaries.update)
