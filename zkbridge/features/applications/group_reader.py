@@ -108,9 +108,9 @@ class GroupReader:
         self._tallies.retain(path, declaration)
 
     def _get_pinned(self, path: str) -> Declaration | None:
-        """Return the layout that is known to be at ``path``. The lab's /election-ann works like its /election."""
+        """Return the known layout at ``path``. In the lab, /election-ann and /ELECTION work like /election."""
         base, _, suffix = path.partition("-")
-        is_own_election = self._pinned.get(base) is course.ANY_ELECTION and "/" not in suffix
+        is_own_election = self._pinned.get(base.lower()) is course.ANY_ELECTION and "/" not in suffix
         return course.ANY_ELECTION if is_own_election else self._pinned.get(path)
 
     def _candidate_declarations(self, path: str) -> list[Declaration]:

@@ -99,12 +99,21 @@ class ClientNames:
         """Update the names of these members."""
         group_rank = (not group.stable_names, _KIND_PRECEDENCE.index(group.kind), group.path)
         for member in members:
-            rank = (not member.label, *group_rank)
+            # A group with an unknown layout labels its members with their znode names. Such a label is not a real name.
+            label = "" if self._uses_znode_names and member.label == name_of(member.path) else member.label
+            rank = (not label, *group_rank)
             current = self._names.get(member.session)
             is_same_group = current is not None and current.rank[1:] == group_rank
             if current is not None and current.rank < rank and not is_same_group:
                 continue
             text = member.label
+            if not label and is_same_group and current is not None and current.rank[0]:
+                if current.member_path != member.path:
+                    # The session has a new znode, as when it takes a lock again. Its past events would be wrong under
+                    # the new znode's name, so it is called by its ID from now on.
+                    self._names[member.session] = current._replace(text="")
+                    self.version += bool(current.text)
+                continue
             if not text and self._uses_znode_names and get_sequence_number(member.path) is not None:
                 text = shorten_name(name_of(member.path))
             # A name outlives its znode, so it must not hold on to a huge path.

@@ -93,6 +93,20 @@ def test_new_leader_that_leaves_the_registry_does_not_replace_the_failover() -> 
     assert any("because it leads now" in label for label in labels)
 
 
+def test_session_with_a_second_znode_is_not_renamed_after_it() -> None:
+    cluster = start()
+    cluster.delete(LEADER_PATH)
+    cluster.create_sequential("/election", "node_", b"", FIRST)
+    assert cluster.advance(5_000).features.applications.names.get("0x71") == ""
+    assert cluster.value("diagram?group=/election").nodes["0x71"].name == "node_0000000002"
+
+
+def test_candidate_is_named_after_its_election_rather_than_an_unknown_group() -> None:
+    cluster = start()
+    cluster.create_sequential("/workers", "worker-", b"", SECOND)
+    assert cluster.advance(5_000).value("diagram?group=/election").nodes["0x72"].name == "node_0000000001"
+
+
 def test_only_three_tombstones_stay() -> None:
     cluster = start(6)
     for number in range(5):
