@@ -43,8 +43,12 @@ NOTIFICATION_WAIT_SECONDS = 1.0
 # A UUID or a part of one, a session ID, a process ID or a port.
 _UNIQUE_ID = re.compile(rf"{UUID}|[0-9a-fA-F]{{8,}}|\d{{4,}}")
 
-_AFTER_EXPIRY = "Do not exit on Disconnected. On Expired, open a new session and create a new znode."
-_AFTER_DISCONNECTION = "Do not exit on Disconnected: the session is alive, and the library reconnects automatically."
+_AFTER_EXPIRY = (
+    "Do not exit on Disconnected (SUSPENDED in kazoo). On Expired (LOST), open a new session and create a new znode."
+)
+_AFTER_DISCONNECTION = (
+    "Do not exit on Disconnected (SUSPENDED in kazoo). The session outlives a short drop, and the library reconnects."
+)
 _AFTER_NOTIFICATION = "Whenever a watch fires, list the children again, and lead or watch the new predecessor."
 
 
@@ -245,7 +249,7 @@ async def _wait_for_rejoin(script: Script, expired: TracedClient, expired_at: Ms
                 return traced
         return None
 
-    script.report("Waiting for the client to rejoin")
+    script.report("Waiting for the client to rejoin by itself. Do not restart it yet")
     try:
         client = await driver.wait_until("the client rejoins", find_rejoined, REACTION_TIMEOUT_SECONDS)
     except ScenarioError:

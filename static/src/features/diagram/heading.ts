@@ -137,7 +137,7 @@ export function describeGroup(
     if (departure) return departure;
     if (group.kind === "membership") return `Each member has a znode in ${escapeInvisible(groupPath)}.`;
     // Only the course's registry is known to work this way.
-    const leaderNote = group.layout === "course" ? " A new leader deletes its entry." : "";
+    const leaderNote = group.layout === "course" ? " A worker that becomes the leader removes its own entry." : "";
     return `Each worker registers its address.${leaderNote}`;
   }
 

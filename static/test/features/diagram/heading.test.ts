@@ -205,7 +205,7 @@ it("describes the member that last left a registry, but only for a while", () =>
   expect(describeGroup(diagram, registry, { now: NOW })).toBe("draco left: its address n_…2 was deleted 4.3 s later.");
   // A departure is mentioned for one minute.
   expect(describeGroup(diagram, registry, { now: NOW + 120_000 })).toBe(
-    "Each worker registers its address. A new leader deletes its entry.",
+    "Each worker registers its address. A worker that becomes the leader removes its own entry.",
   );
 });
 
