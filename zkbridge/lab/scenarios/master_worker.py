@@ -15,7 +15,7 @@ import msgspec
 from msgspec.structs import replace
 
 from zkbridge.lab.paths import LAB_ROOT
-from zkbridge.lab.scenarios.driver import LabDriver, ScenarioError
+from zkbridge.lab.scenarios.driver import CallRefusedError, LabDriver, ScenarioError
 from zkbridge.lab.scenarios.elections import (
     EXPIRY_TIMEOUT_SECONDS,
     SHORT_TIMEOUT_SECONDS,
@@ -26,12 +26,21 @@ from zkbridge.lab.scenarios.elections import (
     wait_for_exit,
     wait_for_failover,
 )
-from zkbridge.lab.scenarios.restore import SCENARIO_WORKLOAD
+from zkbridge.lab.scenarios.restore import SCENARIO_WORKLOAD, replace_nodes
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
 from zkbridge.lab.scenarios.service_registry import wait_for_worker_entries
 from zkbridge.lab.scenarios.watcher import Watcher, open_watcher
 from zkbridge.lab.variants import CHAIN
-from zkbridge.lab.workload.model import ASSIGN_PATH, STATUS_PATH, TASKS_PATH, TaskResult, decode_json, parse_task_number
+from zkbridge.lab.workload.model import (
+    ASSIGN_PATH,
+    MAX_TASKS_PER_WORKER,
+    STATUS_PATH,
+    TASKS_PATH,
+    TaskResult,
+    WorkloadSpec,
+    decode_json,
+    parse_task_number,
+)
 from zkbridge.model.observations import WatchEvent
 from zkbridge.model.text import format_duration, format_list
 from zkbridge.model.znode import join, name_of, parent_of
@@ -99,8 +108,11 @@ class Recording:
         return [number for number, paths in self.trace_tasks(position).items() if parent_of(paths[-1]) == parent]
 
     def find_worker(self, path: Path) -> Worker | None:
-        """Return the worker whose queue contains the task at ``path``."""
-        return next((worker for worker in self.workers if worker.queue == parent_of(path)), None)
+        """Return the worker whose queue contains the task at ``path``, or None if the task is waiting or done."""
+        worker = next((worker for worker in self.workers if worker.queue == parent_of(path)), None)
+        if worker is None and _get_stage(path) == "assigned":
+            raise ScenarioError("A task went to a node that was added or stopped during the run.")
+        return worker
 
     def is_deleted(self, path: Path, position: int) -> bool:
         return any((event.kind, event.path) == ("deleted", path) for event in self.events[:position])
@@ -136,13 +148,13 @@ class Recording:
             origin = f"from {assignees[-2].node.name}" if len(assignees) > 1 else ""
             task = PicturedTask(number, paths[-1], stage, "new" if has_moved else "exists", origin)
             tasks.setdefault(assignees[-1] if assignees else None, []).append(task)
-        master = self._draw_znode(self.master, self.master.znode, "Candidate", position)
+        master = self._draw_znode(self.master, self.master.znode, "Ephemeral candidate", position)
         rows = [TaskRow("master", master, TASKS_PATH, tasks.get(None, []))]
         for index, worker in enumerate(self.workers):
             is_master = worker.node.id == self.master.id
             # A large lab has more workers than tasks. The master prefers those that registered first.
             if index < TASK_COUNT or worker in tasks or is_master:
-                entry = self._draw_znode(worker.node, worker.entry, "Registry entry", position)
+                entry = self._draw_znode(worker.node, worker.entry, "Ephemeral entry", position)
                 rows.append(TaskRow("promoted" if is_master else "worker", entry, worker.queue, tasks.get(worker, [])))
         return Picture(self.get_time(position) if position else self._driver.now, task_rows=rows)
 
@@ -156,6 +168,7 @@ class Recording:
 
 async def play(script: Script) -> None:
     driver = script.driver
+    await _replace_busy_workers(script)
     preview = await _start_recording(driver, [])
     worker_count = len(preview.workers)
     omitted = f" The picture shows the first {TASK_COUNT}." if worker_count > TASK_COUNT else ""
@@ -179,7 +192,23 @@ async def play(script: Script) -> None:
         await _finish_tasks(script, recording, watcher)
 
 
+async def _replace_busy_workers(script: Script) -> None:
+    """Replace the workers that may still be working on the tasks of a cleared workload, and so would start late."""
+    driver = script.driver
+    root = await driver.read(TASKS_PATH)
+    spec = decode_json(root.data, WorkloadSpec)
+    if root.stat is None or spec.state or driver.now > root.stat.mtime + MAX_TASKS_PER_WORKER * spec.work:
+        return
+    cleared_zxid = int(root.stat.mzxid, 16)
+    sessions = {row.owner for row in driver.children(CHAIN.registry).rows.values() if int(row.czxid, 16) < cleared_zxid}
+    script.report("Replacing the workers of the cleared workload")
+    await replace_nodes(driver, [node for node in driver.nodes("alive") if node.session in sessions])
+
+
 async def _start_recording(driver: LabDriver, events: list[WatchEvent]) -> Recording:
+    await driver.wait_until(
+        "every node is ready", lambda: not driver.nodes("starting", "unresponsive", "paused"), EXPIRY_TIMEOUT_SECONDS
+    )
     candidates = get_candidates(driver, minimum=MIN_NODES)
     nodes = candidates.without(candidates.leader)
     entries = await wait_for_worker_entries(driver, nodes)
@@ -189,7 +218,12 @@ async def _start_recording(driver: LabDriver, events: list[WatchEvent]) -> Recor
 
 async def _assign_tasks(script: Script, recording: Recording, watcher: Watcher) -> int:
     """Start the workload, and return the position at which all tasks are assigned."""
-    started = await script.driver.call("workload.start", **msgspec.structs.asdict(SCENARIO_WORKLOAD))
+    try:
+        started = await script.driver.call("workload.start", **msgspec.structs.asdict(SCENARIO_WORKLOAD))
+    except CallRefusedError as error:
+        if error.code != "invalid-state":
+            raise
+        raise ScenarioError("Someone has started another workload. Clear it, and try again.") from None
     recording.first_task = started["first_task"]
     created = await recording.wait_for(
         "the tasks are created",
@@ -250,8 +284,8 @@ async def _kill_worker(script: Script, recording: Recording, watcher: Watcher, a
     )
     expiry_ms = recording.get_time(expired) - exited_at
     script.show(
-        f"{format_duration(expiry_ms)} after the kill, {name}'s session expires, and its entry is deleted. The master "
-        f"{_describe_moves(recording, numbers, moved)}.",
+        f"{format_duration(expiry_ms)} after the kill, {name}'s session expires. The master's watch fires, and the "
+        f"master {_describe_moves(recording, numbers, moved)}.",
         recording.draw(moved),
     )
     script.check(
@@ -314,8 +348,8 @@ async def _kill_master(script: Script, recording: Recording, assigned_at: Ms) ->
     continuation = _describe_moves(recording, own_tasks, emptied) if own_tasks else "finds the queues in ZooKeeper"
     recording.master = successor.node
     script.show(
-        f"{master.name}'s session expires, and {successor.node.name} becomes the master. It leaves the registry, and "
-        f"{continuation}.",
+        f"{master.name}'s session expires, and {successor.node.name}, the next in line, becomes the master. It stops "
+        f"working, leaves the registry, and {continuation}.",
         recording.draw(emptied),
     )
     script.check("New master", before.successor.name, successor.node.name)
@@ -391,8 +425,8 @@ SCENARIO = Scenario(
         Question(
             "What happens to task {task} after {worker} is killed?",
             ("it is lost", "it moves to another worker at once", ON_EXPIRY_OPTION),
-            "A task is a persistent znode, so it outlives its worker. The master learns of the crash when its watch on "
-            "the registry fires.",
+            "A task is a persistent znode, so it outlives its worker. The new worker starts it again, so it must be "
+            "safe to repeat.",
             introduction="{worker} is in the middle of task {task}.",
         ),
         Question(

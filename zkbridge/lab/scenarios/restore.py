@@ -16,7 +16,7 @@ from zkbridge.lab.records import LabState
 from zkbridge.lab.scenarios.driver import POLL_INTERVAL_SECONDS, LabDriver, ScenarioError
 from zkbridge.lab.scenarios.watcher import open_watcher
 from zkbridge.lab.variants import CHAIN, HERD
-from zkbridge.lab.workload.model import ASSIGN_PATH, TASKS_PATH, WorkloadSpec, decode_json
+from zkbridge.lab.workload.model import TASKS_PATH, WorkloadSpec, decode_json
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.ensemble import SERVING_ROLES, Server
 from zkbridge.protocol.groups import Node
@@ -61,7 +61,7 @@ def find_blocking_problem(driver: LabDriver) -> str:
         names = ", ".join(sorted({fault.subject for fault in faults})[:3])
         return f"The lab has active faults on {names}. Heal everything first."
     if driver.workload().state in ("creating", "finishing"):
-        return "A workload is running. Wait for it to finish, or stop it."
+        return "A workload is running. Wait for it to finish, or clear it."
     ensemble = driver.ensemble()
     down = [server.id for server in ensemble.servers.values() if not _is_serving(server)]
     if down:
@@ -189,22 +189,21 @@ async def _restart_stuck_servers(driver: LabDriver) -> None:
 async def _clear_workload(driver: LabDriver, initial_state: LabState) -> None:
     """Clear the workload if it is `SCENARIO_WORKLOAD`. A workload that a user has started is left alone."""
     spec = decode_json((await driver.read(TASKS_PATH)).data, WorkloadSpec)
-    if (spec.tasks, spec.work) != (SCENARIO_WORKLOAD.tasks, SCENARIO_WORKLOAD.task_duration_ms):
-        return
-    queues = driver.children(ASSIGN_PATH).rows
-    entries = driver.children(CHAIN.registry).rows
-    busy_sessions = {entry.owner for name, entry in entries.items() if name in queues and queues[name].children}
-    await driver.call("workload.clear")
-    # A worker reads its tasks in advance, so it would work on the deleted tasks for up to half a minute, and be late
-    # for the next run. Stop such workers. `_restore_nodes` replaces them.
-    for node in _lab_nodes(driver, "alive"):
-        if node.session in busy_sessions:
-            await _call_ignoring_refusal(driver, "node.stop", id=node.id)
+    if (spec.tasks, spec.work) == (SCENARIO_WORKLOAD.tasks, SCENARIO_WORKLOAD.task_duration_ms):
+        await driver.call("workload.clear")
+
+
+async def replace_nodes(driver: LabDriver, nodes: list[Node]) -> None:
+    """Stop ``nodes``, start as many new ones, and wait until those have joined the election and the registry."""
+    state = capture_lab_state(driver)
+    for node in nodes:
+        await _call_ignoring_refusal(driver, "node.stop", id=node.id)
     await driver.wait_until(
-        "the busy workers have stopped",
-        lambda: not any(node.session in busy_sessions for node in _lab_nodes(driver, "alive")),
+        "the nodes have stopped",
+        lambda: not any(driver.get_node_in_state(node.id, "alive") for node in nodes),
         RESET_TIMEOUT_SECONDS,
     )
+    await _restore_nodes(driver, state)
 
 
 async def _restore_nodes(driver: LabDriver, initial_state: LabState) -> None:

@@ -233,12 +233,13 @@ class Scenario(msgspec.Struct, frozen=True):
     @property
     def requirements(self) -> str:
         """The required servers and nodes, as text."""
-        servers = "any number of servers"
+        nodes = f"at least {format_count(self.min_nodes, 'node')}" if self.min_nodes else ""
+        servers = ""
         if self.sizes == (1,):
             servers = "one server"
         elif self.sizes:
             servers = format_list([str(size) for size in self.sizes], "or") + " servers"
-        return f"{servers} and at least {format_count(self.min_nodes, 'node')}" if self.min_nodes else servers
+        return " and ".join(filter(None, (servers, nodes))) or "any number of servers"
 
     def supports_size(self, servers: int) -> bool:
         """Return whether the scenario can run with this many servers. Return True for 0, which means unknown."""

@@ -98,7 +98,7 @@ async def open_watcher(driver: LabDriver, server: str = "") -> AsyncIterator[Wat
         await driver.wait_until("the test client connects", lambda: session.connected, CONNECT_TIMEOUT_SECONDS)
         yield client
     except (ZooKeeperError, TimeoutError) as error:
-        raise ScenarioError(f"The test client could not connect: {str(error) or 'timed out'}.") from None
+        raise ScenarioError(f"The connection to ZooKeeper failed: {str(error) or 'timed out'}.") from None
     finally:
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(2.0):

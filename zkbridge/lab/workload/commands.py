@@ -172,7 +172,8 @@ class WorkloadCommands:
             if roots.tasks is None or not (roots.spec.state or await self._list_children(WORKLOAD_ROOTS)):
                 raise CommandError("invalid-state", "There is no workload.", "Start one first.")
             first = roots.spec.first
-            await self._write_spec(roots, WorkloadSpec())
+            has_unfinished_tasks = await self._count_unfinished(roots) > 0
+            await self._write_spec(roots, WorkloadSpec(work=roots.spec.work if has_unfinished_tasks else 0))
             created_count = self._count_created(await self._read_roots(), first)
             return WorkloadStopped(created_count, await self._delete_descendants())
 

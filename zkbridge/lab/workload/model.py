@@ -45,7 +45,9 @@ class WorkloadSpec(msgspec.Struct, frozen=True, omit_defaults=True):
     first: int = 0
     tasks: int = 0
     rate: int = 0  # Tasks created per second, or 0 for no limit.
-    work: int = 0  # Milliseconds per task.
+    # Milliseconds per task. A cleared workload keeps this value only if it had unfinished tasks, because the workers
+    # read their tasks in advance, and go on working on them after they are deleted.
+    work: int = 0
     # 'stopped' means that no more tasks are created, although workers still finish the existing tasks.
     # '' means that the workload was cleared.
     state: Literal["", "creating", "stopped"] = ""

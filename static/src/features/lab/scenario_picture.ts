@@ -113,7 +113,7 @@ function renderTaskRow({ role, znode, queue, tasks }: TaskRow, index: number): T
   </div>`;
 }
 
-const ROLE_NAMES = { master: "master", worker: "worker", promoted: "now master" };
+const ROLE_NAMES = { master: "master", worker: "worker", promoted: "ex-worker" };
 const STAGE_TITLES = { waiting: "Waiting", assigned: "Assigned", done: "Done" };
 
 /** The parent of the results, which is `STATUS_PATH` in zkbridge/lab/workload/model.py. */
@@ -121,8 +121,9 @@ const RESULTS_PATH = "/lab/status";
 
 function renderTask({ number, path, stage, state, note }: PicturedTask, isWorkerKilled: boolean): TemplateResult {
   const isStuck = isWorkerKilled && stage === "assigned" && state !== "deleted";
+  const remark = isStuck ? "stuck" : note;
   return html`<li class="pictured-task" data-state=${state} data-broken=${isStuck} title=${path}>
-    <b>Task ${number}</b> ${note && html`<small>${escapeInvisible(note)}</small>`}
+    <b>Task ${number}</b> ${remark && html`<small>${escapeInvisible(remark)}</small>`}
     <code>${path.slice(path.lastIndexOf("/") + 1)}</code>
   </li>`;
 }
