@@ -153,16 +153,24 @@ def ask_for_choice(dry_run: Json, name: str) -> str | bool:
         return click.confirm(f"{_format_frequent(dry_run)}. Leave out all such znodes?", default=True, err=True)
     if name == "existing":
         subject = format_count(counts["conflict"], "znode differs", "znodes differ")
-        return "overwrite" if _ask(f"{subject}. Overwrite, or keep?", "overwrite", "keep") == "overwrite" else "skip"
+        return (
+            "overwrite"
+            if _prompt_choice(f"{subject}. Overwrite, or keep?", "overwrite", "keep") == "overwrite"
+            else "skip"
+        )
     if name == "uncertain_acls":
-        return _ask("These ACLs may be too open for the restored data. Apply them, or ignore them?", "apply", "ignore")
+        return _prompt_choice(
+            "These ACLs may be too open for the restored data. Apply them, or ignore them?", "apply", "ignore"
+        )
     if name == "existing_acls":
         subject = f"The new ACL of {format_count(counts['wider-acl'], 'znode')}"
-        return _ask(f"{subject} may grant more access. Apply the new ACLs, or keep all existing ones?", "apply", "keep")
-    return _ask(f"{_format_newer(dry_run)}. Keep, or delete?", "keep", "delete", default="keep") == "delete"
+        return _prompt_choice(
+            f"{subject} may grant more access. Apply the new ACLs, or keep all existing ones?", "apply", "keep"
+        )
+    return _prompt_choice(f"{_format_newer(dry_run)}. Keep, or delete?", "keep", "delete", default="keep") == "delete"
 
 
-def _ask(question: str, *answers: str, default: str | None = None) -> str:
+def _prompt_choice(question: str, *answers: str, default: str | None = None) -> str:
     return str(click.prompt(question, default, type=click.Choice(answers), err=True))
 
 

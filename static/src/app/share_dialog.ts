@@ -87,7 +87,7 @@ export class ShareDialog extends Dialog {
     const pointInTimeUrl = new URL(location.href);
     pointInTimeUrl.searchParams.set("at", String(Math.ceil(now)));
     const heading = html`<h2 id="dialog-title">Share this page</h2>
-      <p>The link grants nothing. People who open it must sign in.</p>`;
+      <p>The link grants nothing. Users who open it must sign in.</p>`;
     const mainUrl = playback && recording ? pointInTimeUrl.href : location.href;
     return html`${this.isDemo ? nothing : heading}
       <div class="share-links" role="group" aria-label="Links for signed-in users">

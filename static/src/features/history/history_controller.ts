@@ -125,7 +125,7 @@ export class HistoryController implements ReactiveController {
         before = value[0]?.id;
       }
       const completed = completeEntry(entry, previous);
-      this.entries = this.entries!.map((each) => (each === entry ? completed : each));
+      this.entries = this.entries!.map((other) => (other === entry ? completed : other));
       this.host.requestUpdate();
     }
   }

@@ -117,7 +117,7 @@ export function buildEntries(changes: readonly RecordedChange[], previous: reado
   return changes.map((change, index) => {
     const cached = cache.get(cacheKey(change));
     if (cached) return { ...cached, change };
-    const older = changes.slice(index + 1).find((each) => decidesValue(each, change.path));
+    const older = changes.slice(index + 1).find((other) => decidesValue(other, change.path));
     if (!older && change.kind === "data" && !change.missing_reason) return { change, lines: [], lacksPrevious: true };
     return { change, ...diffChange(change, older) };
   });

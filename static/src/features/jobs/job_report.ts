@@ -248,7 +248,7 @@ export class JobReport extends AppComponent {
     const indent = styles({ "padding-left": `${Math.min(depth, MAX_INDENT_DEPTH) * INDENT_PX}px` });
     // A row without a difference only groups the rows below it under their parent.
     if (!difference) {
-      const first = section.find((each) => isDescendant(each.path, path))!;
+      const first = section.find((row) => isDescendant(row.path, path))!;
       const fullPath = resolveDifferencePath(job, { path, status: "", source: first.source ?? false }) ?? path;
       return html`<li style=${indent}>
         ${selection?.renderControl(fullPath, first, true)}<span class="report-sign"></span
@@ -379,7 +379,7 @@ function splitByRelevance(differences: readonly Difference[]): Difference[][] {
     const hasReason = (status === "skip" || status === "extra") && differs.some((reason) => reason !== "excluded");
     return Number(hasReason || status === "unknown-acl");
   };
-  return [0, 1, 2].map((rank) => differences.filter((each) => getRank(each) === rank).toSorted(byPath));
+  return [0, 1, 2].map((rank) => differences.filter((row) => getRank(row) === rank).toSorted(byPath));
 }
 
 /** Splits a report's differences into runs that are each sorted by path, and belong to one subtree. */

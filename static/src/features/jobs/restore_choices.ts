@@ -131,15 +131,18 @@ export class RestoreChoices {
     const pattern = isGroup ? joinPath(path, "*") : path;
     // If the user leaves out any part of a newer subtree, the backend keeps that whole subtree. Checking the box again
     // must therefore remove every exclusion within the subtree.
-    const isKeptWhole = status === "extra" && differs.includes("excluded");
-    const others = this.excluded.filter((each) => !covers(each, pattern) && !(isKeptWhole && isInSubtree(path, each)));
+    const isWholeSubtreeExcluded = status === "extra" && differs.includes("excluded");
+    const others = this.excluded.filter(
+      (other) => !covers(other, pattern) && !(isWholeSubtreeExcluded && isInSubtree(path, other)),
+    );
     const isExcluded = others.length < this.excluded.length;
-    const isUntouched = (status === "extra" && !(deletes && isKeptWhole)) || (status === "skip" && !isExcluded);
+    const isUntouched =
+      (status === "extra" && !(deletes && isWholeSubtreeExcluded)) || (status === "skip" && !isExcluded);
     if (isUntouched || (frequent && excludesFrequent)) return html`<span class="review-include"></span>`;
     return html`<input
       type="checkbox"
       class="review-include"
-      aria-label="${status === "delete" || isKeptWhole ? "Delete" : "Restore"} ${isGroup ? "the znodes under " : ""}${truncateName(path)}"
+      aria-label="${status === "delete" || isWholeSubtreeExcluded ? "Delete" : "Restore"} ${isGroup ? "the znodes under " : ""}${truncateName(path)}"
       data-tooltip="Clear this checkbox to leave the znode unchanged"
       .checked=${live(!isExcluded)}
       @change=${() => (isExcluded ? this.choose({ exclude: others }) : this.exclude([pattern]))}
