@@ -31,7 +31,7 @@ it("dismisses dead nodes one by one and stops at the first error", async () => {
   backend.restRequests.length = 0;
   backend.failRequests(409, "not-possible");
   app.dispatch({ type: "dismiss-nodes", ids: ["ceres", "draco"] });
-  await waitFor(() => expect(services.toasts.items).toMatchObject([{ title: "Dismiss ceres: failed." }]));
+  await waitFor(() => expect(services.toasts.items).toMatchObject([{ title: "Dismiss: failed." }]));
   expect(backend.restRequests).toEqual(["/api/nodes/ceres/dismiss"]);
 });
 
