@@ -44,7 +44,7 @@ def recording(directory: Path, size: int, *options: str) -> Iterator[tuple[Runni
         ensemble.stop()
 
 
-async def test_history_is_complete_despite_bridge_kills(tmp_path: Path) -> None:
+async def test_history_is_complete_outside_the_gaps_that_bridge_kills_leave(tmp_path: Path) -> None:
     """Kill the bridge at random times, including while it is catching up. Also kill the quorum leader once."""
     seed = int(os.environ.get("SEED") or secrets.randbelow(1_000_000))
     rng = random.Random(seed)
@@ -63,9 +63,11 @@ async def test_history_is_complete_despite_bridge_kills(tmp_path: Path) -> None:
                     stack.process("bridge").kill()
                     stack.process("bridge").wait()
                     stack.launch_bridge()
+                    if kill_index % 2:  # Otherwise, on a slow machine, all kills could fall into a single gap.
+                        wait_for("the bridge uses the stream again", lambda: stack.dump().uses_transaction_stream)
                 ensemble.wait_until_serving()
                 summary = writers.finish()
-                wait_for("the bridge uses the transaction stream again", lambda: stack.dump().uses_transaction_stream)
+                wait_for("the bridge uses the stream at the end", lambda: stack.dump().uses_transaction_stream)
                 client.retry(client.create, "/last")
                 wait_for(
                     "the bridge has the last write", lambda: "/last" in (dump := stack.dump()).znodes and dump.settled

@@ -40,7 +40,7 @@ KEEP_LOGS_SETTINGS = {"autopurge.purgeInterval": "0"}
 # (ZOOKEEPER-4646, ZOOKEEPER-4685).
 SETTINGS = {"forceSync": "yes", **KEEP_LOGS_SETTINGS}
 
-# This znode is created before the writers start. The history must be complete from then on.
+# This znode is created before the writers start. The history is checked from then on.
 FIRST_PATH = "/first"
 
 WRITER_ROOTS = [f"/b/w{number}" for number in range(WRITERS)]
