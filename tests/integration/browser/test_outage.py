@@ -213,10 +213,8 @@ def check_history(page: Page, earlier_ms: float) -> None:
     assert diff["report"]["differences"] == [{"path": "", "status": "changed", "differs": ["data"]}]
 
 
-def check_export(text: str, *, has_values: bool, has_acls: bool, is_from_history: bool = False) -> None:
+def check_export(text: str, *, has_values: bool, has_acls: bool) -> None:
     header, lines, trailer = parse_export(text)
-    if is_from_history:  # It keeps the names that were readable at the time.
-        assert lines.pop("locked/child")["unreadable"]
     assert header["stale_since"]
     mtimes = {path: line.pop("mtime", 0) for path, line in lines.items()}
     assert mtimes["config"] >= mtimes["guarded"] > 0
@@ -243,8 +241,8 @@ def check_after_restart(page: Page, zxid: str) -> None:
         url = f"/c/{cluster}/api/znodes?path=/app"
         page.wait_until("the history is open", lambda: get(page, url)["problem"]["code"] == "no-tree")  # noqa: B023
         export = get(page, f"/c/{cluster}/api/export?path=/app")
-        check_export(export, has_values=True, has_acls=True, is_from_history=True)
-        check_zip(page, cluster, is_from_history=True)
+        check_export(export, has_values=True, has_acls=True)
+        check_zip(page, cluster)
     page.tab.goto(page.base_url + znode_url("/app/config"))
     with page.tab.expect_download() as download:
         page.tab.get_by_role("link", name="Export it").press("Enter")
@@ -253,7 +251,7 @@ def check_after_restart(page: Page, zxid: str) -> None:
     expect(page.find(".znode-pane .code")).to_contain_text("second")
 
 
-def check_zip(page: Page, cluster: str, *, is_from_history: bool = False) -> None:
+def check_zip(page: Page, cluster: str) -> None:
     response = page.tab.request.get(f"{page.base_url}/c/{cluster}/api/download?path=/app")
     assert "-stale.zip" in response.headers["content-disposition"]
     files = read_zip(response.body())
@@ -264,8 +262,6 @@ def check_zip(page: Page, cluster: str, *, is_from_history: bool = False) -> Non
         assert b"/large/zknode.data: " in omitted
     else:
         expected["large/zknode.data"] = LARGE_VALUE
-    if is_from_history:
-        expected["locked/"] = b""
     assert files == expected
 
 
