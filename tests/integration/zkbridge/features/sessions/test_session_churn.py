@@ -59,16 +59,27 @@ async def test_mntr_session_counters_exclude_request_size_probes(ensemble: Runni
 async def test_sessions_topic_shows_churn(
     make_ensemble: Factory, settings: dict[str, str], environment: dict[str, str]
 ) -> None:
+    has_local_sessions = "localSessionsEnabled" in settings
     ensemble = make_ensemble(2, **settings)
     stack = Stack(ensemble.hosts)
     stack.environment |= environment
     with stack:
-        async with LiveClient(stack, "sessions") as live_client:
+        async with LiveClient(stack, "sessions", "servers") as live_client:
 
             def churn() -> dict[str, Any]:
                 value: dict[str, Any] = live_client.values.get("sessions", {}).get("churn", {})
                 return value
 
+            def count_servers_with_counters() -> int:
+                details = live_client.values.get("servers", {}).get("details", {})
+                return sum(detail.get("source") == "mntr" for detail in details.values())
+
             await live_client.until("session churn is being reported", churn)
+            if has_local_sessions:  # Each server counts only its own local sessions.
+                await live_client.until("both servers have reported", lambda: count_servers_with_counters() == 2)
             await asyncio.to_thread(open_and_close_sessions, ensemble.hosts, SESSION_COUNT)
-            await live_client.until("every session is counted", lambda: churn().get("ended") == SESSION_COUNT)
+            # With local sessions, the count is an estimate. It subtracts the probe sessions that Zooscope opens at its
+            # start, which the servers' first samples may or may not include.
+            expected = pytest.approx(SESSION_COUNT, rel=0.1 if has_local_sessions else 0)
+            await live_client.until("the sessions are counted", lambda: churn().get("ended") == expected)
+            assert bool(churn().get("estimated")) == has_local_sessions
