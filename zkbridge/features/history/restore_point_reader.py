@@ -56,10 +56,12 @@ _IS_SEQUENTIAL = """(regexp_matches(name, '[0-9]{10}$')
 _FAMILY = f"hash(parent_hash, {_IS_SEQUENTIAL})"
 
 # There can be millions of rows, so the intermediate results have an `id` instead of a path.
+#
+# Each use of `coarse_filter` builds its own hash table, which has millions of entries if every lock has its own parent.
+# The filter is therefore not part of these tables, and the queries apply it only where nothing else excludes the rows.
 _COMMON_TABLES = f"""
 subtree AS NOT MATERIALIZED (
     SELECT *, id: hash(path_hash, name), key: {_KEY} FROM changes WHERE kind <> 'gap' AND {IN_SUBTREE}
-        AND {{coarse_filter}}
 ), complete AS NOT MATERIALIZED (
     FROM subtree WHERE zxid > $horizon AND time_ms >= $since AND key < $before AND access = ''
         AND (time_ms >= $start OR number < {MIN_RECONCILED_NUMBER})
@@ -72,11 +74,12 @@ subtree AS NOT MATERIALIZED (
 # `deletions` and `versions` are temporary tables. When they were common table expressions, a full history of the
 # default size needed 1.4 GB of temporary files.
 _CREATE_DELETIONS = f"""
-CREATE OR REPLACE TEMP TABLE deletions AS WITH {_COMMON_TABLES}
-SELECT {{columns}}
-FROM (SELECT id, key, family: {_FAMILY}, time_ms FROM complete WHERE kind = 'deleted') AS deletion ASOF LEFT JOIN (
+CREATE OR REPLACE TEMP TABLE deletions AS WITH {_COMMON_TABLES}, deleted AS NOT MATERIALIZED (
+    FROM complete WHERE kind = 'deleted' AND {{coarse_filter}}
+)
+SELECT {{columns}} FROM (SELECT id, key, family: {_FAMILY}, time_ms FROM deleted) AS deletion ASOF LEFT JOIN (
     SELECT id, created_key: key, created_ms: time_ms, is_ephemeral: {IS_EPHEMERAL} FROM subtree
-    WHERE kind = 'created' AND path_hash >> 12 IN (SELECT DISTINCT path_hash >> 12 FROM complete WHERE kind = 'deleted')
+    WHERE kind = 'created' AND {{coarse_filter}} AND path_hash >> 12 IN (SELECT DISTINCT path_hash >> 12 FROM deleted)
 ) AS creation ON deletion.id = creation.id AND key > created_key WHERE is_ephemeral IS NOT true
 """
 
@@ -101,7 +104,7 @@ WITH {_COMMON_TABLES}, removals AS NOT MATERIALIZED (
         UNION ALL SELECT key, end_ms, created_ms, {_FAMILY} FROM archived WHERE is_deleted
     )
 ), writes AS NOT MATERIALIZED (
-    SELECT key, time_ms, source: id FROM complete WHERE kind = 'data'
+    SELECT key, time_ms, source: id FROM complete WHERE kind = 'data' AND {{coarse_filter}}
     UNION ALL SELECT key, end_ms, id FROM archived
     WHERE NOT is_deleted AND NOT (missing = 'overwritten' AND number >= {MIN_RECONCILED_NUMBER})
 ), creations AS MATERIALIZED (
@@ -126,7 +129,8 @@ WITH {_COMMON_TABLES}, removals AS NOT MATERIALIZED (
     ANTI JOIN routine ON candidates.source = routine.source AND time_ms // {ROUTINE_PERIOD_MS} = period
     WHERE is_listed AND NOT $only_routine
     UNION ALL FROM last_routine
-    UNION ALL SELECT key FROM (SELECT id, key FROM complete WHERE kind = 'acl') AS acl ASOF LEFT JOIN (
+    UNION ALL SELECT key FROM (SELECT id, key FROM complete WHERE kind = 'acl' AND {{coarse_filter}}) AS acl
+    ASOF LEFT JOIN (
         SELECT id, since_key: key, is_unreadable: {DENIES_ACCESS} FROM subtree
         WHERE {SETS_ACCESS} AND path_hash IN (SELECT path_hash FROM changes WHERE NOT readable)
     ) AS access ON acl.id = access.id AND key > since_key WHERE is_unreadable IS NOT true AND NOT $only_routine
