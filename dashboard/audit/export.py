@@ -16,7 +16,6 @@ COLUMNS = (
     "api_token",
     "client_ip",
     "action",
-    "dry_run",
     "cluster",
     "target",
     "result",
@@ -24,6 +23,7 @@ COLUMNS = (
     "ended_at",
     "parameters",
     "response",
+    "dry_run",  # New columns come last, because scripts select columns by position.
 )
 
 # Matches the text before a spreadsheet formula. A formula can also start in the middle of a value, because the
