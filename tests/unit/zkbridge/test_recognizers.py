@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from importlib.metadata import EntryPoint
+from typing import Any
 
 import pytest
 
@@ -78,6 +79,12 @@ def fail(*znodes: object) -> Iterator[Row]:
 )
 def test_exception_of_a_recognizer_reaches_the_caller(functions: dict[str, object]) -> None:
     with pytest.raises(KeyError, match="missing field"):
+        recognize(Declaration("Acme", "workers/.+", "membership", **functions), ZNODES)
+
+
+def test_wrong_result_of_read_is_named() -> None:
+    functions: dict[str, Any] = {"read": lambda root, matches: {"leader": "a"}}
+    with pytest.raises(TypeError, match="ApplicationStatus.*dict"):
         recognize(Declaration("Acme", "workers/.+", "membership", **functions), ZNODES)
 
 
