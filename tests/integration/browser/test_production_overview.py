@@ -95,7 +95,6 @@ def check_healthy_cluster(page: Page, servers: RunningEnsemble, sample: SampleCl
 
 def check_keyboard_navigation(page: Page) -> None:
     press_enter(page, ".event-feed li:has-text('/config') button", "History")
-    press_enter(page, ".inspector .history button", "Show all")  # The removed lines fill the collapsed diff.
     expect(page.find(".inspector .history-lines").first).to_contain_text("4321")
     page.tab.keyboard.press("Escape")
     press_enter(page, ".server-list tbody tr:nth-child(2) a", "2")

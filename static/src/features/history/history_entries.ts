@@ -6,6 +6,7 @@ import { describeSides, detectContent, LOOKS_SAME_MESSAGE, looksSame } from "../
 
 const DIFF_TIMEOUT_MS = 100;
 const CONTEXT_LINE_COUNT = 1;
+const COLLAPSED_LINE_COUNT = 12;
 const UNKNOWN_PREVIOUS_MESSAGE = "The previous value is not available, so this is the whole new value.";
 
 export interface DiffLine {
@@ -49,6 +50,20 @@ function keepContext(
   const trailing = precedesChange ? remaining.slice(-CONTEXT_LINE_COUNT) : [];
   const hasOmission = followsChange && precedesChange && trailing.length < remaining.length;
   return hasOmission ? [...leading, { sign: "…", text: "" }, ...trailing] : [...leading, ...trailing];
+}
+
+/**
+ * Returns the lines that a diff shows until the user expands it. If a long value was replaced, its removed lines would
+ * fill the space and hide the new value. The added lines then get the second half.
+ */
+export function collapseDiff(lines: readonly DiffLine[]): { visible: readonly DiffLine[]; hiddenCount: number } {
+  const hiddenCount = Math.max(0, lines.length - COLLAPSED_LINE_COUNT);
+  const half = COLLAPSED_LINE_COUNT / 2;
+  const firstAdded = lines.findIndex(({ sign }) => sign === "+");
+  if (!hiddenCount || firstAdded <= half) return { visible: lines.slice(0, COLLAPSED_LINE_COUNT), hiddenCount };
+  const rest = lines.slice(firstAdded, firstAdded + half);
+  const start = lines.slice(0, COLLAPSED_LINE_COUNT - rest.length);
+  return { visible: [...start, { sign: "…", text: "" }, ...rest], hiddenCount };
 }
 
 function toLines(text: string, sign: DiffLine["sign"]): DiffLine[] {

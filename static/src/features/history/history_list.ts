@@ -16,6 +16,7 @@ import { aclList } from "../../ui/acl_list";
 import type { AppComponent } from "../../ui/app_component";
 import type { HistoryController } from "./history_controller";
 import {
+  collapseDiff,
   type DiffLine,
   groupEntries,
   hasStateBefore,
@@ -110,8 +111,6 @@ function renderButton({ view }: HistoryHost, verb: string, onClick: () => void):
     ${verb}${view.playback ? " on the live cluster" : ""}…
   </button>`;
 }
-
-const COLLAPSED_LINE_COUNT = 12;
 
 /** Renders the recorded changes of the znode at `host.path` and its descendants, newest first. */
 export class HistoryList {
@@ -219,8 +218,9 @@ export class HistoryList {
   }
 
   private renderLines({ id }: RecordedChange, lines: readonly DiffLine[]): TemplateResult {
-    const visible = this.expandedIds.has(id) ? lines : lines.slice(0, COLLAPSED_LINE_COUNT);
-    const hiddenCount = lines.length - visible.length;
+    const { visible, hiddenCount } = this.expandedIds.has(id)
+      ? { visible: lines, hiddenCount: 0 }
+      : collapseDiff(lines);
     return html`<pre class="history-lines" tabindex="0" aria-label="Diff">${visible.map(renderLine)}</pre>
       ${hiddenCount > 0 ? this.renderExpandButton(id, `Show all (${pluralize(hiddenCount, "line")} more)`) : nothing}`;
   }

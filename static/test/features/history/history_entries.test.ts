@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { RecordedChange } from "../../../src/api/endpoints";
-import { buildEntries, diffValues } from "../../../src/features/history/history_entries";
+import { buildEntries, collapseDiff, diffValues } from "../../../src/features/history/history_entries";
 
 /** Returns the lines of a diff, each prefixed with "-", "+" or a space. `oldValue` is null if there is none. */
 const diff = (oldValue: string | null, newValue: string): string[] =>
@@ -13,6 +13,18 @@ it("shows only the changed fields of JSON, with one line of context", () => {
 
 it("marks the unchanged lines that it omits between two changes", () => {
   expect(diff("a\n1\n2\n3\nb", "A\n1\n2\n3\nB")).toEqual(["-a", "+A", " 1", "…", " 3", "-b", "+B"]);
+});
+
+it.each([
+  [2, 3, "--+++", 0],
+  [10, 2, "----------++", 0],
+  [6, 20, "------++++++", 14],
+  [20, 20, "------…++++++", 28],
+  [12, 1, "-----------…+", 1],
+  [20, 0, "------------", 8],
+])("a collapsed diff of %i removed and %i added lines shows %s", (removed, added, signs, expectedHiddenCount) => {
+  const { visible, hiddenCount } = collapseDiff(diffValues(btoa("old\n".repeat(removed)), btoa("new\n".repeat(added))));
+  expect([visible.map(({ sign }) => sign).join(""), hiddenCount]).toEqual([signs, expectedHiddenCount]);
 });
 
 it("compares plain text line by line", () => {
