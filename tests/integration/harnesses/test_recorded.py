@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 
 from tests.long.soak import checks, reference_tree
-from tests.long.soak.history import check_history
+from tests.long.soak.history import check_history, read_recorded
 from tests.long.soak.processes import InstrumentedStack, Writers, get_znodes
 from tests.long.soak.runner import create_ensemble
 from tests.support.ensemble import RunningEnsemble
@@ -45,7 +45,7 @@ def recording(directory: Path, size: int, *options: str) -> Iterator[tuple[Runni
 
 
 async def test_history_is_complete_outside_the_gaps_that_bridge_kills_leave(tmp_path: Path) -> None:
-    """Kill the bridge at random times, including while it is catching up. Also kill the quorum leader once."""
+    """Kill the bridge at random times, including while it is catching up. Then kill only the quorum leader."""
     seed = int(os.environ.get("SEED") or secrets.randbelow(1_000_000))
     rng = random.Random(seed)
     with recording(tmp_path, 3) as (ensemble, stack):
@@ -56,15 +56,14 @@ async def test_history_is_complete_outside_the_gaps_that_bridge_kills_leave(tmp_
                 writers.wait_until_writing()
                 for kill_index in range(KILLS):
                     await asyncio.sleep(rng.uniform(0.2, 4.0))
-                    if kill_index == KILLS // 2:
-                        leader = ensemble.leader()
-                        ensemble.kill(leader)
-                        ensemble.launch(leader)
                     stack.process("bridge").kill()
                     stack.process("bridge").wait()
                     stack.launch_bridge()
                     if kill_index % 2:  # Otherwise, on a slow machine, all kills could fall into a single gap.
                         wait_for("the bridge uses the stream again", lambda: stack.dump().uses_transaction_stream)
+                leader = ensemble.leader()
+                ensemble.kill(leader)
+                ensemble.launch(leader)
                 ensemble.wait_until_serving()
                 summary = writers.finish()
                 wait_for("the bridge uses the stream at the end", lambda: stack.dump().uses_transaction_stream)
@@ -80,6 +79,8 @@ async def test_history_is_complete_outside_the_gaps_that_bridge_kills_leave(tmp_
                 writers.kill()
         violations += check_history(ensemble, stack, tmp_path, "/first")
     assert not violations, "\n".join([f"SEED={seed}", *violations[:20]])
+    # A gap excuses any loss inside it. Only the start of the history and each kill may therefore leave one.
+    assert len(read_recorded(tmp_path).gaps) <= KILLS + 2, f"SEED={seed}"
     assert summary.writes > 1_000, "\n".join([f"SEED={seed}", *violations[:20]])
 
 
