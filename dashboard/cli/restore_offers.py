@@ -87,7 +87,7 @@ def _write_bursts(api: Api, dry_run: Json) -> None:
         note(f"There are earlier bursts. To list them, {'answer 0 or ' if can_ask() else ''}run: {command}")
     for warning in report.get("warnings", ()):
         note(f"Warning: {warning}")
-    note("Choosing a burst also undoes every later change. To enter a time instead, use --at.")
+    note("A restore to before a burst covers the later bursts too. To enter a time instead, use --at.")
 
 
 def write_alternatives(api: Api, dry_run: Json) -> None:

@@ -350,7 +350,7 @@ SKIP_REASON_LABELS = {
     "not-cached": "missing from the last known state",
     "pending": "not fetched yet",
     "overwritten": "changed before Zooscope could read the value",
-    "over-budget": "too large for the history's disk budget",
+    "over-budget": "not recorded, for lack of space in the history",
     "expired": "expired by retention",
     "dropped": "dropped under load",
     "was-redacted": "redacted at the time",

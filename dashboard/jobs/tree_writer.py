@@ -1,6 +1,6 @@
 """Batch the writes of a transfer, in an order in which no ACL blocks a later write or exposes its data.
 
-A *transfer* is a job that copies, imports or restores a subtree.
+A *transfer* is a job that copies, moves, imports, uploads or restores a subtree.
 """
 
 from __future__ import annotations
@@ -24,8 +24,8 @@ TARGET_TRANSACTION_BYTES = 64_000
 class TreeWriter:
     """Write znodes parents first, and set each final ACL after the znode's descendants have been written.
 
-    A job that fits into a single batch is one transaction. A larger job is split into transactions of about
-    `TARGET_TRANSACTION_BYTES`.
+    A job is split into transactions of about `TARGET_TRANSACTION_BYTES`. A smaller job is one transaction, unless it
+    must change an ACL, which ZooKeeper does not allow in a transaction.
 
     An existing ACL is replaced before the znode's data and children are written in two cases: if the current ACL may
     allow a reader whom the new one excludes, or if ZooKeeper denies a write under the current ACL.

@@ -22,7 +22,8 @@ export const REDACTED_MESSAGE = "The data of this znode is redacted.";
 export const MISSING_VALUE_MESSAGES: Record<MissingReason, string> = {
   pending: "Zooscope has not fetched this value yet.",
   overwritten: "This value was overwritten or deleted before Zooscope could read it.",
-  "over-budget": "This value was not recorded, because it did not fit in the history's disk budget (history_size_mb).",
+  "over-budget":
+    "This value was not recorded, because the values that Zooscope found in the tree exceeded their share of history_size_mb.",
   expired: "This value was removed by the history's retention limits.",
   dropped: "This value was dropped because the history could not keep up with the writes.",
   "was-redacted": "This value is not in the history because its path was redacted.",
@@ -38,7 +39,7 @@ export const MISSING_VALUE_MESSAGES: Record<MissingReason, string> = {
 export const MISSING_VALUE_LABELS: Partial<Record<MissingReason, string>> = {
   pending: "not fetched yet",
   overwritten: "changed before Zooscope could read the value",
-  "over-budget": "too large for the history's disk budget",
+  "over-budget": "not recorded, for lack of space in the history",
   expired: "expired by retention",
   dropped: "dropped under load",
   "was-redacted": "redacted at the time",

@@ -216,8 +216,8 @@ IS_PATH = "parent_hash = hash_path($parent) AND path_hash = hash_path($path) AND
 # Matches a znode and its descendants.
 IN_SUBTREE = f"({IS_PATH} OR parent = $path OR starts_with(parent, rtrim($path, '/') || '/'))"
 
-# The ACL version of a 'created' or 'acl' row, or -1 if it is unknown. A row from the transaction stream has an ACL but
-# no `aversion`. Its ACL version is then the column `version` for an ACL change, and 0 for a creation.
+# The ACL version of a 'created' or 'acl' row, or -1 if it is unknown. A row whose ACL came from the transaction stream
+# has no `aversion`. Its ACL version is then the column `version` for an ACL change, and 0 for a creation.
 ACL_VERSION = "CASE WHEN aversion <> -1 THEN aversion WHEN acl = '' THEN -1 WHEN kind = 'acl' THEN version ELSE 0 END"
 
 # See `Row.access`.

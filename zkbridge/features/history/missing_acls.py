@@ -22,8 +22,8 @@ _REPLACES_ACL = "kind IN ('created', 'acl', 'deleted')"
 # Matches a row that lacks its ACL, or has it only with masked password digests. If such a row has an `aversion`, a
 # server has already been asked and has hidden the digests, so the row matches only with $include_hidden.
 #
-# An ACL change that made a znode unreadable never matches. That ACL cannot be read, and there can be very many such
-# rows.
+# An ACL row that Zooscope added because a read was denied never matches. That ACL cannot be read, and there can be very
+# many such rows.
 _LACKS_ACL = f"""kind <> 'deleted' AND znode_kind <> 'ephemeral'
     AND (kind <> 'acl' OR is_exact OR readable IS NOT false)
     AND (acl = '' OR (($include_hidden OR aversion = -1) AND contains(acl, '{HIDDEN_DIGEST_JSON}')))"""
