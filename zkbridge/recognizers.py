@@ -21,6 +21,7 @@ from zkbridge.features.applications.declarations import (
     expand_pattern,
 )
 from zkbridge.features.applications.failures import FailureLog
+from zkbridge.features.applications.plugins import add_checks
 from zkbridge.features.applications.tables import Row, Table
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.visibility import with_ancestors
@@ -106,16 +107,16 @@ def recognize(
         The applications that ``declaration`` recognized, by path.
 
     Raises:
-        ValueError: A path, a session or the declaration is invalid.
+        ValueError: A path, a session, the declaration or a result of one of its functions is invalid.
         Exception: Any exception that one of the declaration's functions raises.
     """
     # Importing the registry imports every installed plugin, and each plugin imports this module. At the top of this
     # module, these two imports would therefore be circular.
     from zkbridge.features.applications.detector import ApplicationDetector
-    from zkbridge.features.applications.registry import DECLARATIONS, validate_declaration
+    from zkbridge.features.applications.registry import DECLARATIONS
 
-    validate_declaration(declaration)
-    declarations = (declaration, *(other for other in DECLARATIONS if other is not declaration))
+    declaration = add_checks(declaration)
+    declarations = (declaration, *DECLARATIONS)
     detector = ApplicationDetector(_build_tree(znodes), declarations=declarations, failures=_RaisingFailureLog())
     detector.rescan()
     detector.refresh(_CREATED_AT_MS)

@@ -2,26 +2,30 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from importlib.metadata import EntryPoint
 from typing import Any
 
 import pytest
 
 from tests import ROOT
-from zkbridge.features.applications import registry, tallies
+from zkbridge.features.applications import plugins, tallies
 from zkbridge.recognizers import (
     ApplicationProblem,
     ApplicationStatus,
     Declaration,
     Ephemeral,
     Row,
+    Table,
+    TableColumn,
+    WriteWarning,
     ZnodeView,
     recognize,
 )
 
 WORKERS = Declaration("Acme", "workers/.+", "membership")
 INVALID_PATTERN = Declaration("Acme", ".+/.+", "membership")
+JOBS = Table("jobs", "Jobs", [TableColumn("job", "Job")])
 ZNODES = {"/acme/workers/1": Ephemeral(1, "alpha")}
 
 
@@ -33,9 +37,9 @@ def test_guide_shows_each_file_of_the_example_package() -> None:
 
 def test_invalid_plugins_are_skipped(monkeypatch: pytest.MonkeyPatch) -> None:
     names = ("MISSING", "ZNODES", "INVALID_PATTERN", "WORKERS")
-    entry_points = [EntryPoint(name, f"{__name__}:{name}", registry.ENTRY_POINT_GROUP) for name in names]
-    monkeypatch.setattr(registry, "entry_points", lambda group: entry_points)
-    assert list(registry.load_plugins()) == [WORKERS]
+    entry_points = [EntryPoint(name, f"{__name__}:{name}", plugins.ENTRY_POINT_GROUP) for name in names]
+    monkeypatch.setattr(plugins, "entry_points", lambda group: entry_points)
+    assert [declaration.patterns for declaration in plugins.load_plugins()] == [WORKERS.patterns]
 
 
 def test_only_the_applications_of_the_given_declaration_are_returned() -> None:
@@ -82,10 +86,54 @@ def test_exception_of_a_recognizer_reaches_the_caller(functions: dict[str, objec
         recognize(Declaration("Acme", "workers/.+", "membership", **functions), ZNODES)
 
 
-def test_wrong_result_of_read_is_named() -> None:
-    functions: dict[str, Any] = {"read": lambda root, matches: {"leader": "a"}}
-    with pytest.raises(TypeError, match="ApplicationStatus.*dict"):
-        recognize(Declaration("Acme", "workers/.+", "membership", **functions), ZNODES)
+def return_status(**fields: Any) -> dict[str, Any]:
+    return {"read": lambda root, matches: ApplicationStatus(**({"members": []} | fields))}
+
+
+def yield_row(table: Table, get_path: Callable[[ZnodeView], Any]) -> dict[str, Any]:
+    return {"rows": {"workers/.+": lambda root, znode: [table.make_row(get_path(znode), "healthy", "Running")]}}
+
+
+@pytest.mark.parametrize(
+    ("arguments", "culprit"),
+    [
+        ({"read": lambda root, matches: {"leader": "a"}}, "ApplicationStatus.*dict"),
+        ({"read": lambda root, matches: ApplicationStatus(matches)}, "members"),
+        (return_status(leader="a"), "leader"),
+        (return_status(expected_members="alpha"), "expected_members"),
+        (return_status(shard_leaders={0: "a"}), "shard_leaders"),
+        (return_status(write_warnings=["Careful."]), "write_warnings"),
+        (return_status(write_warnings=[WriteWarning("/acme", "warning", "Careful.")]), "kind.*unsafe"),
+        (return_status(problems=[ApplicationProblem("Down.", "Start it.", "error")]), "severity.*critical"),
+        ({"owned_children": "queue"}, "owned_children"),
+        ({"tables": JOBS}, "tables"),
+        ({"tables": [Table("jobs", "Jobs", [TableColumn("job", "Job", "string")])]}, "type.*text"),
+        ({"tables": [Table("jobs", "Jobs", [TableColumn("status", "Status")])]}, "status"),
+        ({"tables": [JOBS]} | yield_row(JOBS, lambda znode: znode), "path"),
+        (yield_row(JOBS, lambda znode: znode.path), "jobs"),
+    ],
+)
+def test_value_of_the_wrong_type_is_named(arguments: dict[str, Any], culprit: str) -> None:
+    with pytest.raises(ValueError, match=culprit):
+        recognize(Declaration("Acme", "workers/.+", "membership", **arguments), ZNODES)
+
+
+def test_members_can_be_a_generator() -> None:
+    declaration = Declaration(
+        "Acme", "workers/.+", "membership", lambda root, matches: ApplicationStatus((m, m.text) for m in matches)
+    )
+    assert recognize(declaration, ZNODES)["/acme"].members == ["alpha"]
+
+
+def test_invalid_result_of_an_installed_plugin_does_not_leave_it(monkeypatch: pytest.MonkeyPatch) -> None:
+    entry_point = EntryPoint("acme", f"{__name__}:INVALID_WARNING", plugins.ENTRY_POINT_GROUP)
+    monkeypatch.setattr(plugins, "entry_points", lambda group: [entry_point])
+    (declaration,) = plugins.load_plugins()
+    with pytest.raises(ValueError, match="write_warnings"):
+        declaration.read(None, [])
+
+
+INVALID_WARNING = Declaration("Acme", "workers/.+", "membership", **return_status(write_warnings=["Careful."]))
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,6 @@ from collections.abc import Mapping
 
 from zkbridge.features.applications import course
 from zkbridge.features.applications.declarations import (
-    ApplicationStatus,
     Declaration,
     DeclarationIndex,
     ReadContext,
@@ -200,8 +199,6 @@ class GroupReader:
                 context.required_since.clear()
                 context.has_hidden_znodes = context.has_denied_znodes = False
                 return None
-            if not isinstance(status, ApplicationStatus):  # Plugins may not use a type checker.
-                raise TypeError(f"read must return an ApplicationStatus or None, not {type(status).__name__}.")
             return self._builder.build(path, declaration, status, context, total=len(matches), is_new=is_new)
         except Exception:  # The declaration raised an error, or returned a result of the wrong type.
             self._failures.log_exception(declaration)
