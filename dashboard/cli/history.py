@@ -17,6 +17,7 @@ from dashboard.cli.output import (
     format_time,
     is_json,
     note,
+    warn_if_behind,
     write,
     write_json,
 )
@@ -85,6 +86,7 @@ def history(
     """List the changes of a znode, and who made them. The znode may have been deleted."""
     api = Api(znode.cluster)
     query = {"path": znode.path, "from": since, "to": until, "gaps": True, "data": diff or is_json(), **filters}
+    warn_if_behind(api.get("/overview")["cluster"])
     table = Table("TIME", "CHANGE", "PATH", "VERSION", "AUTHOR", "CLIENT", "SESSION")
     for changes in _read_changes(api, query, limit, follow=follow):
         if diff:

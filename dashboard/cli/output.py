@@ -175,6 +175,12 @@ def warn_if_stale(stale_since: float | str | None) -> None:
         note(f"The ensemble is unavailable. This is its last known state, from {format_time(float(stale_since))}.")
 
 
+def warn_if_behind(cluster: Json) -> None:
+    """Warn if the tree lags behind the servers, as after a bulk write. ``cluster`` comes from ``/api/overview``."""
+    if cluster["connection"] == "catching-up":
+        note("Zooscope is still catching up with the servers, so the latest znode changes are missing.")
+
+
 def announce_cluster(cluster: str) -> None:
     """Print the cluster that a command is about to change. Raise an error if there are several, and none was named."""
     api = Api(cluster)

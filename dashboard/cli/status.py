@@ -11,6 +11,7 @@ from dashboard.cli.output import (
     format_time,
     is_json,
     note,
+    warn_if_behind,
     warn_if_stale,
     write,
     write_json,
@@ -59,6 +60,7 @@ def status(application: str | None, table: str | None, terms: str | None, fail_o
             write(APPLICATION_NOTE)
         if result.get("table"):
             _write_table(result["table"])
+    warn_if_behind(result["cluster"])
     if not options.get_flags().cluster:
         _note_other_clusters(api, result["cluster"]["name"])
     health = result["cluster"]["health"]

@@ -1,6 +1,10 @@
 from __future__ import annotations
 
-from dashboard.cli.api import Json
+import pytest
+from click.testing import CliRunner
+
+from dashboard.cli.api import Api, Json
+from dashboard.cli.main import zooscope
 from dashboard.cli.status import build_application_rows
 
 
@@ -15,3 +19,25 @@ def test_many_instances_share_a_row_unless_they_have_a_problem() -> None:
     rows = build_application_rows([make_application("Kafka", "/kafka"), *locks, *failing])
     assert rows[:2] == [["Kafka", "/kafka", "detected", "a", 1], ["Lock", "35 instances", "detected, unknown", "", 35]]
     assert [row[1] for row in rows[2:]] == [app["path"] for app in failing]
+
+
+@pytest.mark.parametrize("arguments", [["status"], ["history", "/new"]], ids=["status", "history"])
+@pytest.mark.parametrize("connection", ["live", "catching-up"])
+def test_command_warns_while_the_bridge_is_catching_up(
+    monkeypatch: pytest.MonkeyPatch, arguments: list[str], connection: str
+) -> None:
+    cluster = {
+        "name": "prod",
+        "title": "",
+        "health": "healthy",
+        "summary": "",
+        "problems": [],
+        "connection": connection,
+    }
+    responses = {"/overview": {"cluster": cluster, "servers": []}, "/history": []}
+    monkeypatch.setenv("ZOOSCOPE_URL", "http://localhost:1")
+    monkeypatch.setenv("ZOOSCOPE_TOKEN", "token")
+    monkeypatch.setattr(Api, "get", lambda api, path, /, **query: responses[path])
+    monkeypatch.setattr("dashboard.cli.status._list_applications", lambda api: [])
+    result = CliRunner().invoke(zooscope, [*arguments, "--cluster", "prod"], catch_exceptions=False)
+    assert (result.exit_code, "catching up" in result.stderr) == (0, connection == "catching-up")
