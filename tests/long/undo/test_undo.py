@@ -86,7 +86,8 @@ def undo(cli: Client, root: str, earlier: float, *, starts_with_time: bool, over
         transcript += f"$ zooscope {command} --yes\n{output}[exit status {result.returncode}]\n"
         if result.returncode == 0:
             break
-        bursts = re.findall(r"^\d+\. (\S+) .*\n.*\n.*?zooscope (.*)", output, re.MULTILINE)
+        # No accident only creates znodes. Such a burst consists of the application's jobs.
+        bursts = re.findall(r"^\d+\. (\S+) (?!.*\): [\d,]+ creations?$).*\n.*\n.*?zooscope (.*)", output, re.MULTILINE)
         choices = [offer for at, offer in sorted(bursts) if datetime.fromisoformat(at).timestamp() > earlier]
         # A burst from before the accident is the last good deploy.
         offers = re.findall(r"(?:will not be undone: (\S+) .*\n.*)?run: .*?zooscope (.*)", output)[::-1]
