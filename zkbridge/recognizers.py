@@ -73,6 +73,7 @@ class Application:
         message: The whole status text, of which `ApplicationStatus.message` is one part.
         problems: The problems that ``read`` reported and that are due, and Zooscope's own, such as a missing leader.
         tables: The rows of each table, by the table's ID. A row maps 'state', 'status' and each column's ID to a value.
+            A column with the ID 'state' replaces the row's state here.
     """
 
     state: ApplicationState

@@ -39,7 +39,7 @@ def test_plugin_is_registered_even_if_it_is_imported_before_zooscope(environment
     code = """
 import acme_zooscope
 from zkbridge.features.applications.registry import DECLARATIONS
-assert acme_zooscope.SCHEDULER in DECLARATIONS
+assert DECLARATIONS[0].title == acme_zooscope.SCHEDULER.title
 """
     subprocess.run([sys.executable, "-c", code], env=environment, check=True)
 

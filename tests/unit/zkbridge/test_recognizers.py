@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from tests import ROOT
-from zkbridge.features.applications import plugins, tallies
+from zkbridge.features.applications import plugins, registry, tallies
 from zkbridge.recognizers import (
     ApplicationProblem,
     ApplicationStatus,
@@ -116,6 +116,11 @@ def yield_row(table: Table, get_path: Callable[[ZnodeView], Any]) -> dict[str, A
 def test_value_of_the_wrong_type_is_named(arguments: dict[str, Any], culprit: str) -> None:
     with pytest.raises(ValueError, match=culprit):
         recognize(Declaration("Acme", "workers/.+", "membership", **arguments), ZNODES)
+
+
+def test_checks_accept_every_built_in_declaration() -> None:
+    for declaration in registry.DECLARATIONS:
+        assert plugins.add_checks(declaration).title == declaration.title
 
 
 def test_members_can_be_a_generator() -> None:

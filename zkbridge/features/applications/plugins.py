@@ -81,8 +81,8 @@ def _check_declaration(declaration: Declaration) -> None:
     except re.error as error:
         raise ValueError(f"{declaration.title} has the invalid pattern {error.pattern!r}: {error}.") from None
     for table in declaration.tables:
-        if any(column.id in (STATUS_COLUMN, "state") for column in table.columns):
-            raise ValueError(f"The table {table.id!r} cannot have a column 'status' or 'state'. Every row has both.")
+        if table.find_column(STATUS_COLUMN) is not None:
+            raise ValueError(f"The table {table.id!r} cannot have a column {STATUS_COLUMN!r}. Every row has a status.")
 
 
 def _read(read: Callable[..., object], root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
