@@ -222,7 +222,10 @@ class Installation(RuleBasedStateMachine):
         self, started: list[tuple[Use, Path | None]], before: dict[str, tuple[Path, set[bytes]]], configured: list[Use]
     ) -> None:
         touched = set()
-        for new, path in started:
+        # If A asks for B's token and B asks for a third one, B's adoption frees the token for A in the same start.
+        owned = {self.find_current(use) for use in configured}
+        waiting = {cluster for cluster, (token, *_) in self.adoptions.items() if token in owned}
+        for new, path in sorted(started, key=lambda start: start[0].cluster in waiting):
             assert path is not None
             assert path.parent == (self.root / new.setup.history_dir if new.setup.history_dir else Path(self.data_dir))
             current = self.find_current(new)
