@@ -14,6 +14,7 @@ from django.conf import settings
 from dashboard.accounts import access_links
 from dashboard.asgi import create_application
 from dashboard.decoding.service import DecodingService
+from dashboard.live import consumer
 from dashboard.live import hub as hub_module
 from dashboard.live.hub import Hub
 from tests.support.polling import wait_until
@@ -77,6 +78,7 @@ async def test_300_students_are_served_despite_greedy_user(
     hub: Hub, bridge: FakeBridge, decoders: DecodingService, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(hub_module, "ACK_TIMEOUT_SECONDS", 600.0)  # These clients send no acknowledgments.
+    monkeypatch.setattr(consumer, "CONNECT_TIMEOUT_SECONDS", 600.0)  # Unlike a page, they do not reconnect either.
     bridge.handle_call = lambda call: Result(call.id, msgspec.to_builtins(ZNODE))
     await wait_until("the bridge is up", lambda: hub.get_bridge_state() == "up")
     app = create_application([(settings.CLUSTERS[0], hub)], [ORIGIN], decoders)
