@@ -36,15 +36,15 @@ def format_command(api: Api, job: Json, **changes: object) -> str:
     """Return the command that repeats a restore, with some other parameters."""
     parameters = job["parameters"] | changes
     root = "/." if parameters["path"] == "/" else parameters["path"]  # --yes rejects a lone slash.
-    words = [root, *(["--cluster", api.cluster] if api.cluster else [])]
+    arguments = [root, *(["--cluster", api.cluster] if api.cluster else [])]
     for name, default in _OPTION_DEFAULTS.items():
         if parameters.get(name, default) != default:
-            words += [f"--{name.replace('_', '-')}", parameters[name]]
+            arguments += [f"--{name.replace('_', '-')}", parameters[name]]
     for path in parameters["exclude"]:
-        words += ["--exclude", path]
-    words += [] if parameters["acl"] else ["--no-acl"]
-    words += [flag for name, flag in _FLAGS.items() if parameters.get(name)]
-    return f"{CLI_COMMAND} restore {' '.join(map(_quote, words))}"
+        arguments += ["--exclude", path]
+    arguments += [] if parameters["acl"] else ["--no-acl"]
+    arguments += [flag for name, flag in _FLAGS.items() if parameters.get(name)]
+    return f"{CLI_COMMAND} restore {' '.join(map(_quote, arguments))}"
 
 
 def _quote(word: str) -> str:

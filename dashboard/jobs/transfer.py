@@ -894,7 +894,7 @@ class Transfer(SubtreeOperation):
     def _format_summary(self) -> str:
         """Describe the plan in one sentence, such as "Overwrites 4 znodes and skips 1 in /config"."""
         counts = self._report.counts
-        place = f"in {self._root}{self._cluster_suffix}"
+        location = f"in {self._root}{self._cluster_suffix}"
         deletes_source = self._deleted_side.is_source
         verbs = {status: verb for status, verb in PLAN_VERBS.items() if counts[status]}
         if deletes_source:
@@ -909,14 +909,14 @@ class Transfer(SubtreeOperation):
             for index, (status, verb) in enumerate(verbs.items())
         ]
         listed = " and ".join(filter(None, [", ".join(phrases[:-1]), *phrases[-1:]]))
-        clauses = [f"{listed} {place}"] if phrases else []
+        clauses = [f"{listed} {location}"] if phrases else []
         if deletes_source and counts["delete"]:
             subject = f"{counts['delete']:,}" if clauses else format_znodes(counts["delete"])
             clauses.append(f"deletes {subject} in {self._deleted_side.root}")
         if count := undecided_count:
-            subject = f"{count:,}" if clauses else f"{format_znodes(count)} {place}"
+            subject = f"{count:,}" if clauses else f"{format_znodes(count)} {location}"
             clauses.append(f"{subject} {'needs' if count == 1 else 'need'} a choice")
-        sentence = ", and ".join(clauses) or f"changes nothing {place}"
+        sentence = ", and ".join(clauses) or f"changes nothing {location}"
         return f"{sentence[0].upper()}{sentence[1:]}."
 
     def _format_plan_remarks(self, parent_operations: Sequence[Operation]) -> str:

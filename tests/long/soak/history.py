@@ -88,7 +88,7 @@ def check_history(ensemble: RunningEnsemble, stack: Stack, directory: Path, firs
     violations = checks.check_history([op for op in recorded if not history.is_in_gap(op)], promised)
     if len(promised) < MIN_COMPARED_CHANGES:
         violations.append(f"invalid run: only {len(promised)} changes are outside the gaps of the history")
-    # The logs do not tell whether a znode exists if its last change may have been discarded, as by an isolated leader.
+    # The logs do not show whether a znode exists if its last change may have been discarded, as by an isolated leader.
     undecided = {path for path, op in {op.path: op for op in logged}.items() if not op.certain}
     wrong_paths = (find_existing(recorded) ^ find_existing(logged)) - undecided
     return violations + [

@@ -46,7 +46,7 @@ export class RestoreChoices {
   }
 
   /** Renders the list of bursts and the time field, from which the user chooses a restore point. */
-  renderMoments(): TemplateResult {
+  renderRestorePointChoices(): TemplateResult {
     const { bursts = [], has_earlier_bursts: hasEarlier } = this.log ?? {};
     const list = html`<fieldset class="choices review-bursts">
       <legend>Restore to just before which changes? The restore covers the later changes too.</legend>
@@ -69,7 +69,7 @@ export class RestoreChoices {
   }
 
   /** Renders the time of a plan's restore point, with warnings if that point may not undo the whole accident. */
-  renderMoment({ restore_point: restorePoint, before_missed_write: beforeMissedWrite }: Report): unknown {
+  renderRestorePoint({ restore_point: restorePoint, before_missed_write: beforeMissedWrite }: Report): unknown {
     if (!restorePoint) return nothing;
     const { at, gaps = [], burst } = restorePoint;
     const offer = (text: string, label: string, before: string) =>
@@ -151,7 +151,7 @@ export class RestoreChoices {
 
   renderSubtreeLink(path: string): unknown {
     const descendants = joinPath(path, "*");
-    if (this.excluded.some((each) => covers(each, descendants))) return nothing;
+    if (this.excluded.some((pattern) => covers(pattern, descendants))) return nothing;
     const link = renderLink("Leave out this znode and its descendants", () => this.exclude([path, descendants]));
     return html`<p class="field-message">${link}</p>`;
   }

@@ -223,9 +223,9 @@ export class ReviewDialog extends Dialog {
     if (this.isLoading) return this.renderProgress();
     const { job, error } = this.attempt.value!;
     // A restore that lists bursts has not failed, but needs a choice.
-    if (job?.report?.bursts) return html`${this.restore?.renderMoments()} ${renderWriteWarnings([job])}`;
-    return html`${errorNote(error)} ${job?.report ? this.restore?.renderMoment(job.report) : nothing}
-    ${this.restore?.renderMoments()}`;
+    if (job?.report?.bursts) return html`${this.restore?.renderRestorePointChoices()} ${renderWriteWarnings([job])}`;
+    return html`${errorNote(error)} ${job?.report ? this.restore?.renderRestorePoint(job.report) : nothing}
+    ${this.restore?.renderRestorePointChoices()}`;
   }
 
   private renderProgress(): TemplateResult {
@@ -249,7 +249,7 @@ export class ReviewDialog extends Dialog {
     return html`<p class="review-summary" role="status" aria-busy=${this.isLoading}>
         <b>${escapeInvisible(report.summary ?? "")}</b> <small>${escapeInvisible(localizeTimes(remarks))}</small>
       </p>
-      ${this.restore?.renderMoment(report)}
+      ${this.restore?.renderRestorePoint(report)}
       <div class="review-questions">
         ${this.listQuestions(report).map((question) => renderQuestion(question, parameters, this.choose))}
       </div>
