@@ -47,8 +47,8 @@ class TokenRequest(Request, frozen=True):
     name: Annotated[str, Meta(max_length=api_tokens.MAX_NAME_LENGTH, extra_json_schema={"minLength": 1})]
     # A token never has more permissions than its user. Without scopes, it has only read access.
     scopes: Annotated[list[Scope], Meta(max_length=100)] = []
-    # The token's lifetime in days. The default is 30. For an account without a password, such as the account behind a
-    # login link, the default and the maximum are one day.
+    # The token's lifetime in days. The default is 30. For an account without a password, the default and the maximum
+    # are one day. An example is `local-admin`, which users sign in to with the one-time link from `zooscope links`.
     days: Annotated[int | None, Meta(extra_json_schema={"minimum": 1, "maximum": api_tokens.MAX_LIFETIME_DAYS})] = None
 
 

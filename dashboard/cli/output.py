@@ -109,7 +109,7 @@ def localize_times(message: str) -> str:
     def convert(match: re.Match[str]) -> str:
         try:
             return format_zoned_time(datetime.fromisoformat(match[0]).timestamp() * 1000, "seconds")
-        except (ValueError, OverflowError):  # It is part of a znode's name.
+        except (ValueError, OverflowError):  # The match is not a valid time, so it must be part of a znode's name.
             return match[0]
 
     return re.sub(r"(?<= )\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ", convert, message)
@@ -191,7 +191,11 @@ def announce_cluster(cluster: str) -> None:
 
 
 def approve(target: Znode, plan: Json, *summary: str) -> bool:
-    """Show a planned change, and return whether to apply it. After ``--dry-run``, the plan is the result."""
+    """Show a planned change, and return whether to apply it.
+
+    With ``--dry-run``, print the plan to stdout as the command's result, and return False. Otherwise, print the summary
+    to stderr and ask for confirmation, unless ``--yes`` was passed.
+    """
     if get_flags().dry_run:
         write_result(plan, *summary)
     elif not get_flags().yes:

@@ -87,7 +87,8 @@ def _write_bursts(api: Api, dry_run: Json) -> None:
         note(f"There are earlier bursts. To list them, {'answer 0 or ' if can_ask() else ''}run: {command}")
     for warning in report.get("warnings", ()):
         note(f"Warning: {warning}")
-    note("A restore to before a burst covers the later bursts too. To enter a time instead, use --at.")
+    note("The restore goes back to before the burst that you choose, and so to before all later bursts too.")
+    note("To enter a time instead, use --at.")
 
 
 def write_alternatives(api: Api, dry_run: Json) -> None:

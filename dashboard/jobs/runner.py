@@ -99,8 +99,9 @@ def start(job: Job, client: BridgeClient, create_work: Callable[[JobContext], Jo
 async def stop(timeout_seconds: float) -> bool:
     """Cancel the jobs of this process, and wait until they have cleaned up and saved a result.
 
-    A job that starts after this call is canceled too. A job that does not stop in time is logged with its temporary ACL
-    entries, and later marked as abandoned.
+    A job that starts after this call is canceled too. A job that does not stop in time is logged, and later marked as
+    abandoned. A job can add a temporary entry to a restrictive ACL to give Zooscope access, so the log message names
+    the znodes that may still have such an entry.
 
     Returns:
         Whether any job was running or queued.
@@ -206,7 +207,7 @@ async def _describe_current_state(work: JobWork) -> str:
 
 
 async def _report_progress(job: Job, context: JobContext, slot: Ticket) -> None:
-    """Periodically save the job's progress and poll for cancellation and revocation."""
+    """Periodically save the job's progress, and check whether it was canceled or its user has lost access."""
     saved_progress: tuple[int, int | None, str] | None = None
     saved_at = 0.0
     loop = asyncio.get_running_loop()

@@ -1,8 +1,12 @@
 """Tell which subtree the text of a problem or an event can quote.
 
-A new ``hidden`` or ``redacted`` path in that subtree erases the record.
-Each function returns '' for a record that has nothing from the tree, and '/' if it can be from anywhere, as a client's
-name can. Problems and events are passed as JSON, because earlier releases may have recorded them.
+A stored problem or event can quote the names and the data of znodes. If a path at, under or above its subtree is later
+added to the ``hidden`` or ``redacted`` setting, Zooscope erases that problem or event. For example, hiding
+/kafka/brokers erases the stored problems of the application at /kafka.
+
+Each function returns '' if the text quotes nothing from the tree, and '/' if it can quote any znode. For example, a
+client's name can have been read from a znode anywhere in the tree. Problems and events are passed as JSON, because
+those that an earlier release stored may not match the current structs.
 """
 
 from __future__ import annotations
@@ -13,7 +17,8 @@ from zkbridge.protocol.base import Path
 from zkbridge.protocol.groups import get_application_root
 from zkbridge.protocol.patch import Json
 
-# A check that names a client other than its subject also gives the session.
+# Detects a text that may contain a client's name, although the problem is not about a session. Checks write the session
+# ID next to such a name, as in "worker-1 (session 0x1a)".
 _SESSION = re.compile(r"[Ss]ession 0x")
 _PATH = re.compile(r"(?:^|[\s`])/")
 
@@ -43,5 +48,7 @@ def _find_check_subtree(check: str, subject_kind: str, subject: str, text: str) 
     if subject_kind == "session" or check == "quota" or _SESSION.search(text):  # Quotas are stored under /zookeeper.
         return "/"
     if subject_kind == "znode":
-        return get_application_root(subject)  # A notification does not say whether its path is an application's.
+        # Stored notifications are checked here too. They have no subject kind, so the caller can pass "znode" for the
+        # path of an application. `get_application_root` returns the path of an ordinary znode unchanged.
+        return get_application_root(subject)
     return "/" if _PATH.search(text) else ""

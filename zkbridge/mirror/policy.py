@@ -1,7 +1,11 @@
 """Decide whether the tree is mirrored or read on demand. This module performs no I/O.
 
-A refused tree returns from REFUSED or UNLISTED through DUE and RETRYING to MIRRORED. A job sets RETRYING back to DUE.
-On-demand mode lasts until a walk has succeeded, so a failed attempt disturbs nobody.
+The mirror gives up if the tree does not fit into memory (REFUSED), or if a parent has too many children (UNLISTED).
+Once the tree has shrunk, another *attempt* to mirror it becomes DUE. The state is RETRYING during that attempt's walk,
+and MIRRORED once the walk has succeeded. If a job reads or writes znodes during the walk, the attempt is postponed, and
+the state returns to DUE.
+
+Znodes are still read on demand during an attempt, so users can keep browsing the tree even if the attempt fails.
 """
 
 from __future__ import annotations
@@ -25,7 +29,8 @@ MAX_RETRY_DELAY_SECONDS = 86_400.0
 # Earlier refusals are forgotten once the tree has been mirrored for this long.
 STABLE_MS: Ms = 600_000.0
 
-# The Stat of a parent with too many children is read this often. No attempt follows another any sooner.
+# The Stat of a parent with too many children is read this often. The first read also waits this long, so this is the
+# minimum delay between giving up on that parent and the next attempt to mirror the tree.
 PARENT_POLL_MS: Ms = 10_000.0
 
 # A job counts as running for this long after its latest request.
@@ -62,7 +67,8 @@ class _Refusal:
 
     Attributes:
         znode_count: The next attempt needs fewer znodes than this.
-        is_count_final: False until the servers' next count, which can be the first to include the growth.
+        is_count_final: False until the servers next report their number of znodes, which can raise ``znode_count``.
+            Their previous report may predate the new znodes that made the tree too large.
     """
 
     znode_count: int
@@ -97,11 +103,13 @@ class MirrorPolicy:
         self.reason = _CONFIGURED if on_demand else None
         self.max_children = max_children
         self.long_list: LongList | None = None
-        # By parent, the server that was lost while it was sending the children. Each entry takes such a loss.
+        # Maps a parent to the server whose connection was lost while it was sending that parent's children. The
+        # dictionary stays small, because an entry is added only when a connection is lost in this way.
         self._lost_servers: dict[Path, str] = {}
         self._clock = clock
         self._stop_mirroring = stop_mirroring
-        # When the state was entered. DUE and RETRYING count as one, so that jobs cannot extend their own deadline.
+        # When the state was entered. Switching between DUE and RETRYING does not reset this time. Otherwise, a job that
+        # interrupts each attempt could postpone the mirror for longer than `MAX_JOB_DELAY_MS`.
         self._since = clock()
         self._job_step_at: Ms = -math.inf
         self._server_count = 0
@@ -139,7 +147,12 @@ class MirrorPolicy:
         return min(self.max_children, long_lists.MAX_CHILDREN) if parent in self._lost_servers else self.max_children
 
     def on_list_lost(self, long_list: LongList, server: str) -> None:
-        """Withdraw the consent to a list that may have killed a server, whichever feature had requested it."""
+        """Record that the connection to a server was lost while the server was listing a parent's children.
+
+        Building the list may have exhausted the server's heap, and asking again could crash another server. The mirror
+        therefore applies the default limit to this parent, even if the user has raised ``max_children``. It does so
+        even if another feature, and not the mirror, requested the list.
+        """
         self._lost_servers[long_list.path] = server
 
     def on_list_refused(self, long_list: LongList) -> None:
@@ -225,8 +238,9 @@ class MirrorPolicy:
         was_mirrored = self.state is State.MIRRORED
         if was_mirrored and not self._is_recent(self._since, STABLE_MS):
             self._backoff.reset()
-        # A burst can end before the servers count it. A mirrored tree did fit at their last count, so that one is
-        # worth an attempt too.
+        # The next attempt needs fewer znodes than the count that is saved here. Suppose that the servers report 1,000
+        # znodes while the tree is mirrored. A client then creates too many znodes, and deletes them before the next
+        # report, which is 1,000 again. The tree did fit at that size, so add 1 to allow an attempt at 1,000.
         server_count = self._server_count + 1 if was_mirrored else self._server_count
         self._refusal = _Refusal(max(znode_count, server_count), self._backoff.fail())
         self._enter(State.REFUSED, ErrorInfo(TREE_TOO_LARGE, f"{message} Znodes are read on demand.", _TOO_LARGE_HINT))

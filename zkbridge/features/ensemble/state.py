@@ -2,6 +2,9 @@
 
 `zkbridge.features.ensemble.evidence` supplies the role of each server. The quorum is reported as lost only on the word
 of the servers. If Zooscope merely cannot reach them, it is unknown.
+
+A *commit test* checks a server's claim to be in a quorum by opening a session on that server. Creating a session is a
+transaction, so the test times out if the ensemble cannot commit.
 """
 
 from __future__ import annotations
@@ -30,7 +33,8 @@ MIN_LEADERLESS_MS = 2_000
 # Every election briefly stops all servers and disconnects all clients. That is reported only if it lasts this long.
 MIN_INTERRUPTION_MS = 5_000
 
-# A commit test starts at least this long after the fault that it reveals.
+# A commit test starts at least this long after the ensemble has stopped committing. The start of an outage is therefore
+# estimated as this long before the first failed test.
 COMMIT_TEST_DELAY_MS = 1_000
 
 _LEADER_LOSS_REASONS: dict[Role, str] = {
@@ -108,7 +112,7 @@ class EnsembleState:
 
     @property
     def probes(self) -> tuple[Probe, ...]:
-        """The latest probe of each server, disregarding a single timeout."""
+        """The latest probe of each server. If that probe is the first timeout after a reply, the reply is used."""
         return tuple(record.probe for record in self.evidence.servers.values())
 
     @property
@@ -186,7 +190,10 @@ class EnsembleState:
         return is_recent and self.rule.has_quorum(self.up())
 
     def is_steady(self, now: Ms) -> bool:
-        """Return whether every server has recently reported that it is serving, so that time alone changes nothing."""
+        """Return whether every server has recently reported that it is serving.
+
+        If so, no role can have expired since the latest probes, and the periodic call of `update_roles` can be skipped.
+        """
         return all(probe.mode in SERVING_MODES and not is_outdated(probe, now) for probe in self.probes)
 
     def _list_working(self) -> list[str]:
@@ -204,7 +211,8 @@ class EnsembleState:
         leaderless = {server_id for server_id in servers if self.role(server_id) in NOT_SERVING_ROLES}
         serving = self._list_working()
         was_lost = self.outage is not None and self.outage.lost_at is not None
-        # A session also survives for a few seconds on a server that has lost its leader.
+        # The bridge's read-write session suggests a quorum, but it stays connected for a few seconds after its server
+        # has lost the quorum leader. Once the quorum is known to be lost, this condition therefore ignores the session.
         if not stuck and ((serving and evidence.has_committed) or (self.has_writable_session and not was_lost)):
             return "holds"
         if not self.has_responded:
@@ -217,7 +225,8 @@ class EnsembleState:
         if self.leader in stuck or (can_count and not self.rule.has_quorum(remaining)):
             return "lost"
         if serving:
-            # After a loss or a pause, the claim of one server may be outdated. A commit test follows.
+            # After the quorum was lost, or after a server's process was paused, a server may still report its old role.
+            # Unless a leader and enough followers confirm the quorum, keep the verdict until a commit test decides.
             is_in_doubt = was_lost or all(servers[server_id].is_resuming for server_id in serving)
             return "holds" if not is_in_doubt or evidence.has_reported_quorum else self.verdict
         if self.has_writable_session and not stuck and not leaderless:
@@ -371,7 +380,7 @@ class EnsembleState:
         return probe.reason
 
     def _lag(self, probe: Probe, leader_probe: Probe) -> int | None:
-        """Return how many transactions a learner is behind the leader, or None if that is unknown.
+        """Return how many transactions a follower or an observer is behind the leader, or None if that is unknown.
 
         After an election, a follower reports a zxid from the previous epoch until the next write. If that zxid is the
         highest seen in its epoch and another server has also reported it, the follower is missing only the transactions

@@ -33,7 +33,7 @@ from zkbridge.protocol.problems import (
     SubjectKind,
 )
 
-# The limit for each of the two lists in a report. It applies after ranking.
+# The maximum length of `Health.problems`, and of `Health.advice`. The entries with the lowest rank are omitted.
 MAX_LISTED_PROBLEMS = 200
 
 # Among problems of the same severity, those that affect the most clients come first.
@@ -134,7 +134,8 @@ def build_report(ranked: Sequence[Problem], results: Sequence[CheckResult], unkn
     Args:
         unknown_reason: Why the cluster cannot be called healthy even if it has no problems, or ''.
     """
-    # During the recovery period, a message in the present tense would be false.
+    # A problem stays active for a while after its condition has cleared, in case the condition returns. During that
+    # time, `resolved_at` is set, and a message such as "Server 2 is down" would be false without this prefix.
     ranked = [
         replace(problem, message=f"No longer observed: {problem.message}") if problem.resolved_at else problem
         for problem in ranked

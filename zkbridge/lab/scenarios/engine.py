@@ -75,7 +75,8 @@ NO_NETWORK_FAULTS = "Requires network faults, which need Linux (for its many loo
 # A run blocks all other scenarios, so it is reset if nobody has changed its step for this long.
 ABANDONED_AFTER_MS = 30 * 60_000.0
 
-# Enough to remember the test of every client in a class.
+# Each student in a class can test their own election client with the scenario in `own_client`. The list of finished
+# runs is long enough to keep the result of every student.
 MAX_FINISHED_RUNS = 100
 MAX_RECORDS = 20_000
 
@@ -261,7 +262,11 @@ class ScenarioEngine:
         return RunReference(run.run)
 
     async def _wait_until_settled(self, scenario: Scenario) -> None:
-        """Give a passing obstacle, such as a joining server, time to clear. The Start button lags behind the lab."""
+        """Wait up to `MAX_SETTLE_SECONDS` until nothing blocks the scenario.
+
+        The state of the UI's Start button is updated only periodically. A user can therefore click it while a brief
+        condition, such as a server that is joining, blocks the scenario. Waiting avoids an error in that case.
+        """
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(MAX_SETTLE_SECONDS):
                 while self._get_blocked_reason(scenario, self._read_conditions()):  # noqa: ASYNC110
@@ -332,7 +337,8 @@ class ScenarioEngine:
         if errors:
             state = "failed"
             message = " ".join([message, "The reset was incomplete:", *errors])
-        # A run that fails without a failed check says nothing about the client that it tested.
+        # The scenario in `own_client` tests a user's election client, and `FinishedRun.session` links the result to
+        # that client. If the run failed without a failed check, as after an internal error, the client is not to blame.
         has_verdict = state != "failed" or bool(script.describe_failed_checks())
         script.update(state=state, message=message, ended_at=script.driver.now)
         finished = script.run
@@ -430,7 +436,10 @@ class ScenarioEngine:
 
 
 def _find_required_size(scenario: Scenario, servers: int) -> int | None:
-    """Return the number of servers to offer, or None if the lab has a suitable number or must not be resized."""
+    """Return the number of servers to which the UI offers to resize the lab, so that the scenario can run.
+
+    Return None if the lab already has a suitable number, or if it would have to shrink to one server.
+    """
     # A node knows only the servers that existed when it started. After shrinking to one, it could never fail over.
     return None if scenario.supports_size(servers) or scenario.default_size == 1 else scenario.default_size
 
@@ -464,7 +473,8 @@ _COURSE = {
         service_registry,
         master_worker,
     ),
-    # A single server would be the natural start, but it needs another lab.
+    # `single_server` would be the natural first lesson. It comes last because the user must start a separate lab for
+    # it, with `demo --servers 1`.
     "Replication": (commit, stale_read, two_leaders, quorum, isolated_leader, single_server),
 }
 

@@ -26,6 +26,10 @@ const ROUTED_PROBLEMS: Record<NonNullable<Route["severity"]>, string> = {
   critical: "Critical problems",
 };
 
+const LOST_RECEIVERS_NOTE =
+  "The receivers that this rule names have been removed. " +
+  "Its problems are now sent like any other problem, as described under Receivers.";
+
 /** The sections of the Health page about the receivers of notifications, and about the user's own rules. */
 @customElement("zs-notifications")
 export class Notifications extends AppComponent {
@@ -98,8 +102,8 @@ export class Notifications extends AppComponent {
     const { severity, description, receivers = [] } = rule;
     const editButton = this.renderButton("Edit…", name, () => openRuleDialog(this.services, name));
     const summary = html`${capitalize(severity)} if ${renderMessage(description)}.
-    ${rule.has_lost_receivers ? html`<b>The receivers that this rule names have been removed, so the routes choose its receivers.</b>` : nothing}
-    Notifies ${escapeInvisible(receivers.join(", ")) || "nobody"}.`;
+    ${rule.has_lost_receivers ? html`<b>${LOST_RECEIVERS_NOTE}</b>` : nothing} Notifies
+    ${escapeInvisible(receivers.join(", ")) || "nobody"}.`;
     return html`<li>
       <p class="health-item-header"><b>${escapeInvisible(name)}</b> ${rule.is_configured ? nothing : editButton}</p>
       <p class="health-note">

@@ -49,7 +49,7 @@ export class RestoreChoices {
   renderRestorePointChoices(): TemplateResult {
     const { bursts = [], has_earlier_bursts: hasEarlier } = this.log ?? {};
     const list = html`<fieldset class="choices review-bursts">
-      <legend>Restore to just before which changes? The restore covers the later changes too.</legend>
+      <legend>Restore to just before which changes? The review will include all later changes too.</legend>
       ${bursts.map((burst) => this.renderBurst(burst))}
     </fieldset>`;
     const pages = html`<p class="review-pages">
