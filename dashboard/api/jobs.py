@@ -163,6 +163,7 @@ class Report(Message, frozen=True):
     # Whether there is another page. To get it, send the last burst's `before` as `bursts_before`.
     has_earlier_bursts: bool = False
     # For a restore: the number of znodes that differ and change often, whether or not they are left out.
+    # It is absent if there are too many such znodes to mark them all.
     frequent_count: int = 0
     # For a restore: the number of newer znodes that `delete_extra` deletes, or would delete.
     newer_count: int = 0

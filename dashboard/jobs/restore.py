@@ -47,6 +47,11 @@ ACLS_ARE_UNCERTAIN = ErrorInfo(
     "Review these ACLs, and then choose to apply or to ignore them.",
 )
 
+TOO_MANY_FREQUENT = ErrorInfo(
+    "invalid-state",
+    "Too many znodes change often to leave them out automatically.",
+    "Leave them out by path, or restore a smaller subtree.",
+)
 
 DELETE_REFUSAL_HINT = "Restore without deleting, and then delete the unwanted znodes separately."
 
@@ -58,6 +63,7 @@ class FrequentZnodes:
     """
 
     def __init__(self, changes: FrequentChanges, restore_point_ms: float) -> None:
+        self.is_truncated = changes.is_truncated
         self._written = frozenset(changes.written)
         self._families = frozenset(map(_get_family, changes.siblings))
         self._restore_point_ms = restore_point_ms
@@ -171,6 +177,8 @@ class Restore(Transfer):
             self._warnings.messages.append(RESTRICTED_DATA_WARNING)
         if source.is_archived:
             self._warnings.messages.append(ARCHIVED_DATA_WARNING)
+        if self._frequent.is_truncated and not self._exclude_frequent:
+            self._warnings.messages.append(f"{TOO_MANY_FREQUENT.message} {TOO_MANY_FREQUENT.hint}")
         if self._reused_name_count:
             self._warnings.messages.append(
                 f"This leaves out {format_znodes(self._reused_name_count)} whose name and sequence number now belong "
@@ -184,7 +192,8 @@ class Restore(Transfer):
         fields = {
             "before_missed_write": source.before_missed_write,
             "uncertain_acls": [f"{self._uncertain.format(key)} had {key}." for key in self._uncertain.counts],
-            "frequent_count": self._frequent_count,
+            # With a count, the review would offer to leave these znodes out, which `_find_obstacle` refuses.
+            "frequent_count": 0 if self._frequent.is_truncated else self._frequent_count,
             "newer_count": self._newer_count,
             "delete_refusal": self._format_delete_refusal(),
         }
@@ -352,6 +361,8 @@ class Restore(Transfer):
     def _find_obstacle(self) -> ErrorInfo | None:
         if self._delete_extra and (refusal := self._format_delete_refusal()):
             return ErrorInfo("invalid-state", refusal, DELETE_REFUSAL_HINT)
+        if self._exclude_frequent and self._frequent.is_truncated:
+            return TOO_MANY_FREQUENT
         needs_choice = self._uncertain.counts and self._uncertain_acls == "fail"
         return ACLS_ARE_UNCERTAIN if needs_choice else super()._find_obstacle()
 

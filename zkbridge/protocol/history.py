@@ -261,6 +261,8 @@ class FrequentChanges(Message, frozen=True):
     """Znodes that are written often, such as a heartbeat."""
     siblings: list[Path] = []
     """One example for each parent whose children keep coming or going, such as an item of a queue."""
+    is_truncated: bool = False
+    """Whether there are more such znodes than the two lists can hold."""
 
 
 class FoundRestorePoint(Message, frozen=True):

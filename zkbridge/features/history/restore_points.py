@@ -135,9 +135,12 @@ class RestorePointCommands:
         siblings: list[Path] = []
         path_characters = 0
         for change in (await self._history.read_undoable(ReadUndoable(path, since_ms, only_routine=True))).changes:
+            if change.position < start:
+                continue
             path_characters += len(change.path)
-            if change.position >= start and path_characters <= MAX_FREQUENT_PATH_CHARACTERS:
-                (written if change.kind == "data" else siblings).append(change.path)
+            if path_characters > MAX_FREQUENT_PATH_CHARACTERS:
+                return FrequentChanges(written, siblings, is_truncated=True)
+            (written if change.kind == "data" else siblings).append(change.path)
         return FrequentChanges(written, siblings)
 
     async def _recheck(self, root: Path) -> bool:

@@ -148,7 +148,9 @@ function listOptionalQuestions(parameters: PlanParameters, report: Report, canDe
   if (frequentCount || parameters.exclude_frequent) {
     questions.push({
       parameter: "exclude_frequent",
-      text: `${pluralize(frequentCount, "znode")} ${frequentCount === 1 ? "changes" : "change"} often`,
+      text: frequentCount
+        ? `${pluralize(frequentCount, "znode")} ${frequentCount === 1 ? "changes" : "change"} often`
+        : "Znodes that change often",
       answers: { [frequentCount === 1 ? "Leave it out" : "Leave them out"]: true },
       isOpen: false,
     });

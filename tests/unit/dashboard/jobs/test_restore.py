@@ -306,6 +306,19 @@ async def test_preview_warns_if_a_left_out_znode_keeps_another_acl(acl: list[Acl
     assert len(report.get("warnings", [])) == warning_count
 
 
+async def test_frequent_znodes_must_be_left_out_by_path_if_only_some_are_known() -> None:
+    tree = make_tree("/a/beat-1", "/a/beat-2")
+    tree.past = PastSubtreePage([ENTRY, replace(ENTRY, path="/a/beat-1"), replace(ENTRY, path="/a/beat-2")], "")
+    found = FoundRestorePoint(POINT, frequent=FrequentChanges(["/a/beat-1"], is_truncated=True))
+    report = (await make_undo(tree, found=found).plan()).report
+    assert (len(report["warnings"]), "frequent_count" in report) == (1, False)
+    with pytest.raises(JobFailedError) as error:
+        await make_undo(tree, found=found, exclude_frequent=True).run()
+    assert error.value.info.code == "invalid-state"
+    await make_undo(tree, found=found, excluded=["/a/beat-*"]).run()
+    assert tree.nodes["/a/beat-2"].data == b""
+
+
 async def test_frequent_znodes_come_last_and_may_keep_changing_if_left_out() -> None:
     tree = make_tree("/a/beat", "/a/job-0000000002", "/a/wrong", "/a/z")
     tree.nodes["/a/job-0000000002"].data = b"old"

@@ -151,6 +151,21 @@ async def test_routine_and_later_changes_do_not_hide_an_accident(history: Histor
     assert frequent == FrequentChanges(["/x/heartbeat"], ["/x/queue/199"])
 
 
+@pytest.mark.parametrize(
+    ("max_characters", "expected"),
+    [(8, FrequentChanges(["/x/b", "/x/a"])), (7, FrequentChanges(["/x/b"], is_truncated=True))],
+)
+async def test_list_of_frequent_znodes_says_whether_it_is_truncated(
+    history: History, monkeypatch: pytest.MonkeyPatch, max_characters: int, expected: FrequentChanges
+) -> None:
+    monkeypatch.setattr(restore_points, "MAX_FREQUENT_PATH_CHARACTERS", max_characters)
+    history.write("data", "/x", b"wrong")
+    accident = hex(history.zxid)
+    for path in ["/x/a", "/x/b"] * 20:
+        history.write("data", path, b"beat")
+    assert (await history.find("/x", before=accident)).frequent == expected
+
+
 async def test_every_step_of_a_rolling_deploy_is_listed_in_pages(history: History) -> None:
     for number in range(25):
         history.write("data", f"/x/{number}", b"wrong", author="anna" if number else "")
