@@ -152,6 +152,10 @@ INVALID_WARNING = Declaration("Acme", "workers/.+", "membership", **return_statu
         (Declaration("Acme", "/workers/.+", "membership"), ZNODES, "/workers"),
         (Declaration("Acme", "workers/n_{SEQUENCE}", "membership"), ZNODES, "n_"),
         (Declaration("Acme", ["workers/.+"], "membership"), ZNODES, "one string"),
+        (Declaration("Acme", "workers/*", "membership"), ZNODES, "segment"),
+        (Declaration("Acme", "workers/.+", "membership", anchors="jobs/*"), ZNODES, "segment"),
+        (Declaration("Acme", "workers/.+", "membership", rows={"jobs/*": fail}), ZNODES, "segment"),
+        (Declaration("Acme", "workers/.+", "membership", counters={"jobs/*": fail}), ZNODES, "segment"),
         (INVALID_PATTERN, ZNODES, "literal"),
     ],
 )

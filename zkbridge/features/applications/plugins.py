@@ -67,7 +67,8 @@ def _check_declaration(declaration: Declaration) -> None:
     if declaration.kind not in kinds:
         names = ", ".join(filter(None, kinds))
         raise ValueError(f"{declaration.title} has the unknown kind {declaration.kind!r}. Use one of: {names}.")
-    for patterns in (declaration.patterns, declaration.anchors, *declaration.rows):
+    all_patterns = (declaration.patterns, declaration.anchors, *declaration.rows, *declaration.counters)
+    for patterns in all_patterns:
         # A pattern with a leading slash, or with a placeholder outside an f-string, would silently match nothing.
         if not isinstance(patterns, str) or re.search(r"(^|\s)/|\{(SEQUENCE|UUID)\}", patterns):
             raise ValueError(
@@ -78,8 +79,15 @@ def _check_declaration(declaration: Declaration) -> None:
     try:
         DeclarationIndex([declaration])
         PatternIndex(declaration.rows.items())
+        # The shell pattern "nodes/*" is a valid regular expression as a whole, but its segment "*" is not.
+        for patterns in all_patterns:
+            for segment in patterns.replace("/", " ").split():
+                re.compile(segment)
     except re.error as error:
-        raise ValueError(f"{declaration.title} has the invalid pattern {error.pattern!r}: {error}.") from None
+        raise ValueError(
+            f"{declaration.title} has the invalid pattern {error.pattern!r}: {error}. "
+            'Each segment of a path must be a regular expression, as in "nodes/.+".'
+        ) from None
     for table in declaration.tables:
         if table.find_column(STATUS_COLUMN) is not None:
             raise ValueError(f"The table {table.id!r} cannot have a column {STATUS_COLUMN!r}. Every row has a status.")
