@@ -123,6 +123,14 @@ def test_checks_accept_every_built_in_declaration() -> None:
         assert plugins.add_checks(declaration).title == declaration.title
 
 
+def test_member_without_a_name_is_named_after_its_znode() -> None:
+    def read(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus:
+        return ApplicationStatus([(znode, znode.json.get("host")) for znode in matches])
+
+    znodes = {"/acme/workers/a": Ephemeral(1, {"host": "alpha"}), "/acme/workers/b": Ephemeral(2, {})}
+    assert recognize(Declaration("Acme", "workers/.+", "membership", read), znodes)["/acme"].members == ["alpha", "b"]
+
+
 def test_members_can_be_a_generator() -> None:
     declaration = Declaration(
         "Acme", "workers/.+", "membership", lambda root, matches: ApplicationStatus((m, m.text) for m in matches)

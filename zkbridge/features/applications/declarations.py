@@ -384,9 +384,9 @@ def _extract_strings(message: bytes, depth: int = 4) -> Iterator[str]:
 class ApplicationStatus(NamedTuple):
     """The result of a declaration's ``read`` function."""
 
-    # An (ephemeral znode, name) pair for each member. If the name is empty and the znode is not sequential, the znode's
-    # name is used. A session that owns several of these znodes is listed only once, under its first znode.
-    members: Iterable[tuple[ZnodeView, str]]
+    # An (ephemeral znode, name) pair for each member. If the name is empty or None and the znode is not sequential, the
+    # znode's name is used. A session that owns several of these znodes is listed only once, under its first znode.
+    members: Iterable[tuple[ZnodeView, str | None]]
     # The session that owns this znode is the leader. While the znode does not exist, there is no leader. Use None if
     # the application has no leader znode. In that case, the first member leads if `Declaration.is_ordered` is set.
     leader: ZnodeView | None = None
