@@ -105,6 +105,7 @@ def yield_row(table: Table, get_path: Callable[[ZnodeView], Any]) -> dict[str, A
         (return_status(write_warnings=["Careful."]), "write_warnings"),
         (return_status(write_warnings=[WriteWarning("/acme", "warning", "Careful.")]), "kind.*unsafe"),
         (return_status(problems=[ApplicationProblem("Down.", "Start it.", "error")]), "severity.*critical"),
+        (return_status(problems=[ApplicationProblem("Down.", "Start it.", subjects=iter(["a"]))]), "subjects"),
         ({"owned_children": "queue"}, "owned_children"),
         ({"tables": JOBS}, "tables"),
         ({"tables": [Table("jobs", "Jobs", [TableColumn("job", "Job", "string")])]}, "type.*text"),
@@ -129,6 +130,12 @@ def test_member_without_a_name_is_named_after_its_znode() -> None:
 
     znodes = {"/acme/workers/a": Ephemeral(1, {"host": "alpha"}), "/acme/workers/b": Ephemeral(2, {})}
     assert recognize(Declaration("Acme", "workers/.+", "membership", read), znodes)["/acme"].members == ["alpha", "b"]
+
+
+def test_subjects_can_be_the_keys_of_a_dictionary() -> None:
+    problem = ApplicationProblem("Down.", "Start it.", subjects={"a": 1}.keys())
+    declaration = Declaration("Acme", "workers/.+", "membership", **return_status(problems=[problem]))
+    assert [problem.subjects for problem in recognize(declaration, ZNODES)["/acme"].problems] == [["a"]]
 
 
 def test_members_can_be_a_generator() -> None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import logging
 import re
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from functools import cache, partial
 from importlib.metadata import entry_points
 from types import GenericAlias
@@ -119,8 +119,11 @@ def _convert_fields(record: object) -> dict[str, Any]:
     fields = {}
     for name, annotation in _get_annotations(record_type).items():
         value = getattr(record, name)
-        if get_origin(annotation) is list and isinstance(value, Iterable) and not isinstance(value, str):
-            value = list(value)  # Such as a generator, which msgspec does not accept.
+        # msgspec accepts neither a generator nor a dictionary's keys. Listing a generator uses it up, so one is allowed
+        # only in the status, which `_read` rebuilds from the result.
+        listable = Iterable if record_type is ApplicationStatus else Collection
+        if get_origin(annotation) is list and isinstance(value, listable) and not isinstance(value, str):
+            value = list(value)
         try:
             fields[name] = msgspec.convert(value, annotation)
         except msgspec.ValidationError as error:
