@@ -119,6 +119,13 @@ def test_value_of_the_wrong_type_is_named(arguments: dict[str, Any], culprit: st
         recognize(Declaration("Acme", "workers/.+", "membership", **arguments), ZNODES)
 
 
+def test_time_that_is_no_valid_date_becomes_an_empty_cell() -> None:
+    table = Table("jobs", "Jobs", [TableColumn("started", "Started", "time")])
+    time_ms = 1_767_225_600_000
+    rows = [table.make_row("/job", "healthy", "Running", time_ms * factor) for factor in (1, 1000, -1000)]
+    assert [row.cells for row in rows] == [(time_ms,), (None,), (None,)]
+
+
 def test_checks_accept_every_built_in_declaration() -> None:
     for declaration in registry.DECLARATIONS:
         assert plugins.add_checks(declaration).title == declaration.title

@@ -25,6 +25,7 @@ STATES_BY_SEVERITY: tuple[HealthStatus, ...] = ("critical", "warning", "unknown"
 
 MAX_CELL_CHARS = 200
 _MAX_SAFE_INTEGER = 2**53 - 1  # JavaScript rounds larger numbers.
+_MAX_TIME_MS = 10**14  # The year 5138. A larger time is in the wrong unit, and Python's dates end with the year 9999.
 _ITEMS_PER_STEP = 250
 _DIGITS = re.compile(r"[0-9]+")
 
@@ -53,6 +54,8 @@ class Table(msgspec.Struct, frozen=True, eq=False):
         for index, value in enumerate(values):
             if self.columns[index].type == "text":
                 cells[index] = None if value is None else sanitize_name(str(value), MAX_CELL_CHARS)
+            elif self.columns[index].type == "time":
+                cells[index] = value if type(value) is int and 0 <= value <= _MAX_TIME_MS else None
             elif type(value) is int and abs(value) <= _MAX_SAFE_INTEGER:
                 cells[index] = value
         return Row(self, path, state, sanitize_name(status), tuple(cells))
