@@ -10,6 +10,7 @@ import pytest
 
 from tests import ROOT
 from zkbridge.features.applications import plugins, registry, tallies
+from zkbridge.features.applications.failures import FailureLog
 from zkbridge.recognizers import (
     ApplicationProblem,
     ApplicationStatus,
@@ -84,6 +85,16 @@ def fail(*znodes: object) -> Iterator[Row]:
 def test_exception_of_a_recognizer_reaches_the_caller(functions: dict[str, object]) -> None:
     with pytest.raises(KeyError, match="missing field"):
         recognize(Declaration("Acme", "workers/.+", "membership", **functions), ZNODES)
+
+
+def test_each_kind_of_error_is_logged_once(caplog: pytest.LogCaptureFixture) -> None:
+    failures = FailureLog()
+    for data in ({"lag": "a"}, {"lag": "b"}, {}, {}):
+        try:
+            int(data["lag"])
+        except (KeyError, ValueError):
+            failures.log_exception(WORKERS)
+    assert [record.exc_info[0] for record in caplog.records] == [ValueError, KeyError]
 
 
 def return_status(**fields: Any) -> dict[str, Any]:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import logging
+import sys
+import traceback
 
 from zkbridge.features.applications.declarations import (
     Declaration,
@@ -12,14 +14,19 @@ logger = logging.getLogger(__name__)
 
 
 class FailureLog:
-    """Log only the first error of each declaration, because it recurs with every evaluation."""
+    """Log each error of a declaration only once, because it recurs with every evaluation.
+
+    Errors are told apart by their type and their lines of code. A message can quote a znode, and may never repeat.
+    """
 
     def __init__(self) -> None:
-        self._failed_declarations: set[Declaration] = set()
+        self._logged: set[tuple[Declaration, type | None, frozenset[int]]] = set()
 
     def log_exception(self, declaration: Declaration) -> None:
-        if declaration not in self._failed_declarations:
-            self._failed_declarations.add(declaration)
+        error_type, _, trace = sys.exc_info()
+        key = (declaration, error_type, frozenset(line for _, line in traceback.walk_tb(trace)))
+        if key not in self._logged:
+            self._logged.add(key)
             logger.exception(
                 "The declaration of %s raised an error. Its status is reported as 'unknown'.", declaration.title
             )
