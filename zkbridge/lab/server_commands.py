@@ -14,7 +14,7 @@ from zkbridge.lab import rpc
 from zkbridge.lab.client import LabClient, LabError
 from zkbridge.model.dynamic_config import DynamicConfig, parse_config
 from zkbridge.protocol.base import CommandError
-from zkbridge.protocol.ensemble import Ensemble, PeerType, Reconfigure, ServerSpec
+from zkbridge.protocol.ensemble import SERVING_ROLES, Ensemble, PeerType, Reconfigure, ServerSpec
 from zkbridge.protocol.lab import AddedServer, RemovedServer, Target, WipedServer
 
 # How long to wait for a newly started server to follow the leader. On a fast machine, this takes about one second.
@@ -75,6 +75,7 @@ class LabServerCommands:
         async with self._lock:
             config = await self._read_configuration()
             name = f"server-{server_id}"
+            before = self._get_ensemble()
             result = None
             if server_id in config.specs:
                 request = Reconfigure(config.version_hex, remove=[server_id])
@@ -96,6 +97,8 @@ class LabServerCommands:
                     f"Server {server_id} has left the ensemble, but its process may still run: {error.info.message}",
                     "Remove the server again.",
                 ) from None
+            if server_id == before.leader:
+                await self._wait_for_new_leader(before)
             return RemovedServer(result.version, result.message) if result is not None else RemovedServer()
 
     async def wipe(self, server_id: str, wipe_server: Callable[[], Awaitable[None]]) -> WipedServer:
@@ -136,6 +139,21 @@ class LabServerCommands:
                     raise
             await asyncio.sleep(POLL_INTERVAL_SECONDS)
 
+    async def _wait_for_new_leader(self, before: Ensemble) -> None:
+        """Wait until the servers that followed the removed leader are serving again, or until a timeout.
+
+        The next operation, such as the second removal of "Restore 3 servers", would otherwise be refused for lack of a
+        quorum. A timeout is not an error, because the leader has already been removed.
+        """
+        expected = _find_serving(before) - {before.leader}
+        loop = asyncio.get_running_loop()
+        deadline = loop.time() + RECONNECT_TIMEOUT_SECONDS
+        while loop.time() < deadline:
+            ensemble = self._get_ensemble()
+            if ensemble.leader in expected and expected <= _find_serving(ensemble):
+                return
+            await asyncio.sleep(POLL_INTERVAL_SECONDS)
+
     async def _wait_until_serving(self, name: str, spec: ServerSpec) -> None:
         loop = asyncio.get_running_loop()
         deadline = loop.time() + SERVER_START_TIMEOUT_SECONDS
@@ -164,3 +182,7 @@ class LabServerCommands:
         else:
             outcome = "Zooscope rolled back: it stopped the process and deleted its files."
         return CommandError(error_info.code, f"{error_info.message} {outcome}", error_info.hint)
+
+
+def _find_serving(ensemble: Ensemble) -> set[str]:
+    return {server.id for server in ensemble.servers.values() if server.role in SERVING_ROLES}

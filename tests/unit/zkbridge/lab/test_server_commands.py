@@ -15,7 +15,7 @@ from zkbridge.lab.server_commands import LabServerCommands
 from zkbridge.model.dynamic_config import DynamicConfig, parse_config
 from zkbridge.protocol.base import CommandError, ErrorInfo, Message
 from zkbridge.protocol.calls import Command
-from zkbridge.protocol.ensemble import Ensemble, Quorum, ReconfigPreview, Reconfigure, Reconfigured, ServerSpec
+from zkbridge.protocol.ensemble import Ensemble, Quorum, ReconfigPreview, Reconfigure, Reconfigured, Server, ServerSpec
 from zkbridge.protocol.lab import AddedServer, RemovedServer, WipedServer
 
 THREE_SERVERS = "".join(
@@ -110,6 +110,27 @@ async def test_added_server_starts_syncs_and_then_joins() -> None:
         "reconfig 4",
         "server-4 joined",
     ]
+
+
+def make_ensemble(leader: str, *roles: Any) -> Ensemble:
+    servers = {str(number): Server(str(number), "", role, since=0) for number, role in enumerate(roles, 1)}
+    return Ensemble(servers, QUORUM, leader=leader)
+
+
+@pytest.mark.usefixtures("virtual_time")
+@pytest.mark.parametrize("last_role", ["following", "looking"])
+async def test_removal_of_the_leader_waits_a_limited_time_for_the_other_servers(last_role: str) -> None:
+    lab = FakeLab()
+    ensemble = make_ensemble("3", "following", "following", "leading")
+    commands = LabServerCommands(lab, lab, lambda: ensemble, lambda name, step: None)
+    removal = asyncio.create_task(commands.remove("3", lab.record_request))
+    for leader, *roles in [("", "looking", "looking"), ("1", "leading", "looking"), ("1", "leading", last_role)]:
+        await asyncio.sleep(0.1)
+        assert not removal.done()
+        ensemble = make_ensemble(leader, *roles)
+    await asyncio.sleep(0.1)
+    assert removal.done() == (last_role == "following")
+    assert (await removal).version == "0x6"
 
 
 async def test_operation_waits_for_the_bridge_to_reconnect(monkeypatch: pytest.MonkeyPatch) -> None:
