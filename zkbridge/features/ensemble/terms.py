@@ -123,10 +123,13 @@ class LeaderHistory:
             self._set_gap(election, since, since)
         if election.loss_bounds is not None and not election.is_measured and details.elections is not None:
             election.is_measured = True
-            self._change_term(
-                election_ms=_last_duration_ms(previous_elections, details.elections),
-                outage_ms=_last_duration_ms(previous_outages, details.outages),
-            )
+            election_ms = _last_duration_ms(previous_elections, details.elections)
+            outage_ms = _last_duration_ms(previous_outages, details.outages)
+            # A leader that is removed from the ensemble names its successor without an election. `Leader.lead` then
+            # measures from a start time of 0, and so reports the host's uptime. A real election is part of the outage.
+            if election_ms is not None and outage_ms is not None and election_ms > outage_ms + TOLERANCE_MS:
+                election_ms = None
+            self._change_term(election_ms=election_ms, outage_ms=outage_ms)
 
     def restore(self, stored: Mapping[str, LeaderTerm], ended_at: Ms) -> None:
         """Put the terms of earlier runs first. One that was in progress when Zooscope stopped ends at ``ended_at``."""

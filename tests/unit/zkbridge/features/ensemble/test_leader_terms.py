@@ -103,6 +103,17 @@ def test_election_is_measured_despite_one_slow_reply_but_not_across_a_restart(
     assert list_terms(cluster)[1].election_ms == election_ms
 
 
+def test_election_that_is_longer_than_its_outage_is_ignored() -> None:
+    """ZooKeeper 3.8.0 reported the host's uptime as the election time after its leader had been removed."""
+    cluster = start_cluster()
+    cluster.poll_for(1, 11, **LED_BY_3)
+    elections, outages = MetricSummary(1, 8_460_000.0), MetricSummary(1, 182.0)
+    details = ServerMetricsReport("3", cluster.now, "mntr", elections=elections, outages=outages)
+    cluster.inputs.server_metrics.send(details, cluster.now)
+    term = list_terms(cluster)[1]
+    assert (term.election_ms, term.outage_ms) == (None, 182)
+
+
 def test_implausible_leader_uptime_is_ignored() -> None:
     cluster = start_cluster()
     cluster.poll_for(1, 11, **LED_BY_3)
