@@ -16,7 +16,7 @@ logger = logging.getLogger(__name__)
 class FailureLog:
     """Log each error of a declaration only once, because it recurs with every evaluation.
 
-    Errors are told apart by their type and their lines of code. A message can quote a znode, and may never repeat.
+    Errors are distinguished by their type and lines of code. A message can quote a znode, and may never repeat.
     """
 
     def __init__(self) -> None:

@@ -155,7 +155,7 @@ async def test_routine_and_later_changes_do_not_hide_an_accident(history: Histor
     ("max_characters", "expected"),
     [(8, FrequentChanges(["/x/b", "/x/a"])), (7, FrequentChanges(["/x/b"], is_truncated=True))],
 )
-async def test_list_of_frequent_znodes_says_whether_it_is_truncated(
+async def test_list_of_frequent_znodes_reports_whether_it_is_truncated(
     history: History, monkeypatch: pytest.MonkeyPatch, max_characters: int, expected: FrequentChanges
 ) -> None:
     monkeypatch.setattr(restore_points, "MAX_FREQUENT_PATH_CHARACTERS", max_characters)
