@@ -76,8 +76,12 @@ def read_quorum_login(path: Path) -> DigestMd5Exchange:
     return DigestMd5Exchange("server", read(path).partition(":")[2], "zookeeper-quorum", "zk-quorum-sasl-md5")
 
 
-def prepare_tree(hosts: str, user: SuperUser) -> bool:
+def prepare_tree(leader_address: str, user: SuperUser) -> bool:
     """Create a new lab's znodes as the superuser. Connecting blocks for up to `CONNECT_TIMEOUT_SECONDS`.
+
+    ``leader_address`` is the host:port of the quorum leader. If the leader prepares the creation of /lab before it has
+    applied the new ACL of '/', it computes a wrong digest, and every server reports a mismatch. A follower can confirm
+    the ACL that early, but the leader replies only after it has applied the change.
 
     Returns:
         False if the servers did not respond in time. The call can then be repeated.
@@ -85,7 +89,7 @@ def prepare_tree(hosts: str, user: SuperUser) -> bool:
     # Keep kazoo's informational messages off the demo's terminal.
     kazoo_logger = logging.getLogger(__name__)
     kazoo_logger.setLevel(logging.WARNING)
-    client = KazooClient(hosts, auth_data=[("digest", user.credentials)], logger=kazoo_logger)
+    client = KazooClient(leader_address, auth_data=[("digest", user.credentials)], logger=kazoo_logger)
     try:
         client.start(CONNECT_TIMEOUT_SECONDS)
         client.retry(client.set_acls, "/", ROOT_ACL)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import sys
-from functools import partial
 
 from zkbridge.common import LAB_MARKER_FILE
 from zkbridge.common.clusters import DEFAULT_MAX_CHILDREN, Cluster
@@ -121,8 +120,7 @@ class Demo(Site):
     async def wait_until_ready(self) -> None:
         """Wait for a quorum, start the nodes, and then wait until the nodes and the bridge are ready."""
         await self._wait_for_servers()
-        prepare_tree = partial(asyncio.to_thread, credentials.prepare_tree, self.ensemble.hosts, self._superuser)
-        await self.wait_for("server-1", prepare_tree, "the servers to create the lab's znodes")
+        await self.wait_for("server-1", self._prepare_tree, "the servers to create the lab's znodes")
         await self._start_nodes()
         status = await self.wait_until_live()
         self.terminal.print_step("bridge", f"live, {status.znodes} znodes")
@@ -160,6 +158,12 @@ class Demo(Site):
             await self.wait_for(f"server-{member.id}", is_serving, "a quorum")
         leader = next((server_id for server_id, mode in modes.items() if mode == "leader"), "")
         self.terminal.print_step("quorum", f"server-{leader} is the leader")
+
+    async def _prepare_tree(self) -> bool:
+        for member in self.ensemble.members:
+            if await query_mode(member.host, member.port) == "leader":
+                return await asyncio.to_thread(credentials.prepare_tree, member.address, self._superuser)
+        return False
 
     async def _start_nodes(self) -> None:
         log_reader = ProcessLogReader(self.records)
