@@ -214,7 +214,7 @@ class Demo(Site):
 
     def _build_node_template(self) -> Program:
         command = [sys.executable, "-m", "zkbridge.lab.node", "--records", str(self.records), "--storage", self.storage]
-        command += ["--identity", self._identity_path]
+        command += ["--identity", self._identity_path, "--lab", str(self.run_dir.path)]
         return Program("node", "node", command, self.run_dir.logs, excluded_env=(DATABASE_VARIABLE,), cwd=IMPORT_ROOT)
 
     def _build_classroom_program(self) -> Program:

@@ -11,6 +11,7 @@ resolves those names with its own hosts file.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Literal
 
 import msgspec
@@ -88,6 +89,11 @@ def node_address(node: int, server: int) -> str:
     if not 1 <= node <= MAX_NODE_NUMBER:
         raise ValueError(f"node {node}: no loopback address is available; the limit is {MAX_NODE_NUMBER} nodes")
     return f"127.{200 + (node - 1) // 250}.{(node - 1) % 250 + 1}.{server}"
+
+
+def format_node_hosts(node: int, client_ports: Mapping[int, int]) -> str:
+    """Return a node's connect string, which leads through the relay. The keys of ``client_ports`` are server IDs."""
+    return ",".join(f"{node_address(node, server)}:{port}" for server, port in sorted(client_ports.items()))
 
 
 def parse_server_number(name: str) -> int:

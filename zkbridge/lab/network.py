@@ -17,7 +17,15 @@ import msgspec
 
 from zkbridge import ipc
 from zkbridge.lab import rpc
-from zkbridge.lab.links import LinkState, RelayPlan, Route, build_node_route, build_server_routes, node_address
+from zkbridge.lab.links import (
+    LinkState,
+    RelayPlan,
+    Route,
+    build_node_route,
+    build_server_routes,
+    format_node_hosts,
+    node_address,
+)
 from zkbridge.lab.servers import EnsemblePlan, ServerPorts
 
 # The relay can take this long to start on a busy machine.
@@ -114,8 +122,7 @@ class Network:
 
     def hosts(self, node: int) -> str:
         """Return the connect string for a node."""
-        servers = sorted(self.servers.items())
-        return ",".join(f"{node_address(node, number)}:{ports.client}" for number, ports in servers)
+        return format_node_hosts(node, {number: ports.client for number, ports in self.servers.items()})
 
     def _build_routes(self) -> tuple[Route, ...]:
         routes: list[Route] = []

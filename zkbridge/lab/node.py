@@ -15,6 +15,8 @@ the leader deletes its own entry, watches the registry, and announces itself to 
 
 Storage: the leader writes to a storage service that rejects writes from former leaders (`StorageWriter`).
 
+Servers: with ``--lab``, the node learns of added and removed servers while it runs (`Node.follow_servers`).
+
 Workload: see `zkbridge.lab.workload.worker`.
 
 With ``--identity``, the node authenticates and other clients cannot change its znodes (`zkbridge.lab.credentials`).
@@ -45,9 +47,10 @@ from kazoo.client import KazooClient, KazooState
 from kazoo.exceptions import KazooException, NoNodeError
 from kazoo.protocol.states import EventType, WatchedEvent
 
-from zkbridge.lab import credentials
+from zkbridge.lab import credentials, description
 from zkbridge.lab.credentials import SIGNATURE_HEADER, sign, verify_signature
-from zkbridge.lab.links import HOST
+from zkbridge.lab.links import HOST, format_node_hosts
+from zkbridge.lab.node_names import get_node_number
 from zkbridge.lab.process_log import ProcessLogWriter
 from zkbridge.lab.records import ProcessRecord, RecordKind
 from zkbridge.lab.variants import CHAIN, VARIANTS, Variant
@@ -249,6 +252,8 @@ ENTRY_PREFIX = "n_"
 SESSION_TIMEOUT_SECONDS = 4.0
 # The time allowed for closing the session after SIGTERM.
 SHUTDOWN_TIMEOUT_SECONDS = 2.0
+# The lab lists a new server before starting it, so the nodes know that server by the time it has joined.
+SERVER_LIST_INTERVAL_SECONDS = 0.5
 
 logger = logging.getLogger("node")
 
@@ -311,8 +316,10 @@ class Node:
         # The parent paths of create requests that received no reply. The requested znodes may or may not exist.
         self.unconfirmed_parents: set[str] = set()
 
-    def run(self) -> None:
+    def run(self, run_dir: Path | None = None) -> None:
         self.record("starting", pid=os.getpid())
+        if run_dir is not None:
+            threading.Thread(target=self.follow_servers, args=(run_dir,), daemon=True).start()
         self.listener.start()
         self.storage_writer.start()
         self.client.add_listener(lambda state: self.inbox.put(("state", state)))
@@ -332,6 +339,26 @@ class Node:
             logger.warning("%s: %r", event, error)
 
     # The session
+
+    def follow_servers(self, run_dir: Path) -> None:
+        """Keep the client's connect string equal to the lab's list of servers. The current connection stays open.
+
+        A real application would watch /zookeeper/config. Here, that watch would appear among those that the class
+        studies, and a node that is cut off or paused while its servers are replaced would never learn the new ones.
+
+        This needs its own thread, because the main thread can be blocked in a request until the client reconnects.
+        """
+        known_hosts = ""
+        while True:
+            with contextlib.suppress(description.NoLabError):  # The lab is shutting down.
+                lab = description.read(run_dir)
+                ports = {int(member.id): member.port for member in lab.members}
+                hosts = format_node_hosts(get_node_number(self.name), ports) if lab.has_network_faults else lab.hosts
+                if hosts != known_hosts:
+                    self.client.set_hosts(hosts)
+                    known_hosts = hosts
+                    self.record("servers-learned", count=len(ports))
+            time.sleep(SERVER_LIST_INTERVAL_SECONDS)
 
     def on_state(self, state: str) -> None:
         if state == KazooState.SUSPENDED:
@@ -550,6 +577,7 @@ def main() -> None:
         "--identity", type=Path, help="file with the lab's credentials; without it, znodes get open ACLs"
     )
     parser.add_argument("--journal", help="file to which the node appends the results of its tasks")
+    parser.add_argument("--lab", type=Path, help="run directory of the lab, whose changes of servers the node follows")
     options = parser.parse_args()
     logging.basicConfig(format="%(asctime)s %(name)s %(levelname)s %(message)s")
     retry = {"max_tries": -1, "delay": 0.1, "backoff": 2, "max_delay": 1.0}
@@ -575,7 +603,7 @@ def main() -> None:
     )
     signal.signal(signal.SIGTERM, node.stop)
     signal.signal(signal.SIGINT, node.stop)
-    node.run()
+    node.run(options.lab)
 
 
 if __name__ == "__main__":

@@ -26,6 +26,7 @@ RecordKind = Literal[
     "healed",
     # Written by a node.
     "starting",
+    "servers-learned",
     "connected",
     "suspended",
     "lost",
@@ -77,6 +78,7 @@ class ProcessRecord(msgspec.Struct, frozen=True, omit_defaults=True):
     - joined, watching, fired, elected, registered, unregistered: ``path``.
     - acknowledged: ``path`` of the leader's candidate znode.
     - members: ``count``.
+    - servers-learned: ``count`` of the servers to which the node can now connect.
     - stored (a leader's first write): ``path``, ``actor``, ``token``.
     - refused (a write with a stale token): ``path``, ``actor``, ``token``, ``highest_token``.
     - fenced (the node learned that its write was refused): ``path`` of its candidate znode, ``token``,

@@ -2,7 +2,13 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import type { ActionBody, ActionMethod } from "../api/client";
-import { findAction, forecastQuorum, getConfirmationParagraphs, ROLLING_RESTART } from "../features/actions";
+import {
+  findAction,
+  forecastQuorum,
+  getConfirmationParagraphs,
+  RECONNECTION,
+  ROLLING_RESTART,
+} from "../features/actions";
 import type { PartitionRequest } from "../features/lab";
 import { escapeInvisible } from "../format/names";
 import type { ViewState } from "../live/view";
@@ -72,9 +78,7 @@ function getRollingRestartConfirmation(warning: string, view: ViewState): Confir
   const paragraphs = [
     "Servers restart one at a time, the leader last. Each restart waits until the previous server has rejoined.",
     "When the leader restarts, reads and writes fail until a new leader is elected.",
-    isDemoLab
-      ? "Clients reconnect to another server and keep their sessions."
-      : "Zooscope does not restart the servers. It shows which one you can restart next.",
+    isDemoLab ? RECONNECTION : "Zooscope does not restart the servers. It shows which one you can restart next.",
   ];
   return { title, paragraphs, buttonLabel: "Start", losesQuorum: false };
 }

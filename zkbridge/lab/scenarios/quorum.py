@@ -80,10 +80,7 @@ async def _play_four_servers(script: Script) -> None:
 
 
 async def _grow_to_four(script: Script) -> tuple[str, list[str]]:
-    """Restart the killed servers and add one. Return the quorum leader, and the followers in the order to kill them.
-
-    The newest servers come first, because the lab's nodes can connect only to the original three.
-    """
+    """Restart the killed servers and add one. Return the quorum leader, and the followers, newest first."""
     driver = script.driver
     await script.proceed("Growing the ensemble to 4 servers")
     for server in driver.ensemble().servers.values():

@@ -14,4 +14,10 @@ export {
 } from "./actions";
 export { canAddServer, isAddingServer, MAX_SERVERS, renderAddServerButton } from "./add_server";
 export { describeNodeAction, dismissNodes, renderDismissButton, renderKillLeaderButton } from "./node_actions";
-export { describeServerAction, forecastQuorum, getConfirmationParagraphs, getRemovalBlocker } from "./server_actions";
+export {
+  describeServerAction,
+  forecastQuorum,
+  getConfirmationParagraphs,
+  getRemovalBlocker,
+  RECONNECTION,
+} from "./server_actions";

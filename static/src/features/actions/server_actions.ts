@@ -175,7 +175,7 @@ function describePause(server: Server): string {
 }
 
 function describeQuorumEffect({ remainingVoters, lost }: QuorumForecast, server: Server, ensemble: Ensemble): string {
-  if (server.voter === false) return "Its clients move to other servers. The quorum is not affected.";
+  if (server.voter === false) return "Its clients are disconnected. The quorum is not affected.";
   if (!ensemble.quorum.has_quorum) return `${describeMissingQuorum(ensemble)}.`;
   // A hierarchical quorum does not depend on the number of voters, so the forecast has no count.
   if (remainingVoters === null) return lost ? "The quorum is lost." : "There is still a quorum.";
@@ -183,6 +183,10 @@ function describeQuorumEffect({ remainingVoters, lost }: QuorumForecast, server:
   const outcome = lost ? "The quorum is lost." : describeSpareVoters(remainingVoters - required);
   return `Leaves ${remainingVoters} of ${size}. ${outcome}`;
 }
+
+/** A user's program that was given the port of one server cannot fail over, so the promise has a condition. */
+export const RECONNECTION =
+  "Clients that know another server, as the lab’s nodes do, reconnect to it and keep their sessions.";
 
 /** Returns the paragraphs of a confirmation dialog: the effects on the quorum, the leader and the connections. */
 export function getConfirmationParagraphs(method: string, server: Server, ensemble: Ensemble): string[] {
@@ -196,11 +200,12 @@ export function getConfirmationParagraphs(method: string, server: Server, ensemb
   if (server.role === "leading") {
     paragraphs.push(
       "It is the quorum leader. Clients have to wait until a new leader is elected. " +
-        "All connections are interrupted, but sessions stay alive.",
+        `All connections are interrupted. ${RECONNECTION}`,
     );
   } else if (server.connections) {
-    const connectionsMove = pluralize(server.connections, "connection moves", "connections move");
-    paragraphs.push(`Its ${connectionsMove} to other servers. Their sessions stay alive.`);
+    paragraphs.push(
+      `Its ${pluralize(server.connections, "connection is", "connections are")} interrupted. ${RECONNECTION}`,
+    );
   }
   return paragraphs;
 }
@@ -210,9 +215,6 @@ function getRemovalParagraphs(server: Server, ensemble: Ensemble): string[] {
   const paragraphs = ["It leaves the ensemble. Then its process exits and its files are deleted."];
   if (server.voter !== false) paragraphs.push(`${describeVoterChange(voterCount, voterCount - 1)}.`);
   if (server.role === "leading")
-    paragraphs.push(
-      "It is the quorum leader, so a new leader is elected immediately. " +
-        "Connections are interrupted, but sessions stay alive.",
-    );
-  return paragraphs;
+    paragraphs.push("It is the quorum leader, so a new leader is elected immediately. Connections are interrupted.");
+  return [...paragraphs, RECONNECTION];
 }

@@ -87,7 +87,7 @@ export class ScenarioList extends AppComponent {
     );
   }
 
-  /** Adds servers, or removes the newest, which the older nodes cannot connect to. Stops at the first failure. */
+  /** Adds servers, or removes the newest. Stops at the first failure. */
   private async resize(size: number): Promise<void> {
     if (this.isResizing) return;
     const { api, toasts } = this.services;
