@@ -707,14 +707,9 @@ class SummaryBuilder:
         # After a loss of quorum, neither remark is needed, because the tree cannot change without a quorum.
         if is_disconnected and quorum_loss is None:
             sentence.text(" The data shown may be stale.")
-        elif reconnection is not None and quorum_loss is None:
+        elif reconnection is not None and reconnection.count and quorum_loss is None:
             verb = "was" if reconnection.count == 1 else "were"
-            changes = (
-                f"{format_count(reconnection.count, 'change')} {verb} found"
-                if reconnection.count
-                else "No changes were found"
-            )
-            sentence.text(f" {changes} after reconnecting.")
+            sentence.text(f" {format_count(reconnection.count, 'change')} {verb} found after reconnecting.")
         if quorum is None or {type(event) for event in events} <= {ev.BridgeDisconnected, ev.BridgeReconnected}:
             return is_disconnected
         if quorum_loss is not None and quorum_loss.duration_ms is not None:

@@ -660,7 +660,7 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], str], str]] = [
     (
         server_used_by_bridge_killed,
         "Server 1 was killed from outside Zooscope (1), Zooscope lost its connection (2), and reconnected "
-        "200 ms later (3). No changes were found after reconnecting. Server 2 is still the quorum leader.",
+        "200 ms later (3). Server 2 is still the quorum leader.",
     ),
     (
         two_servers_killed_including_the_one_used_by_bridge,
@@ -704,7 +704,7 @@ SCENARIOS: list[tuple[Callable[[SimulatedCluster], str], str]] = [
     ),
     (
         gap_without_changes,
-        "Zooscope lost its connection (1) and reconnected 3.2 s later (2). No changes were found after reconnecting.",
+        "Zooscope lost its connection (1) and reconnected 3.2 s later (2).",
     ),
     (
         gap_with_changes,
