@@ -77,7 +77,7 @@ function renderDiagram(view: ViewState): unknown {
 }
 
 function renderTimeline(view: ViewState): unknown {
-  if (!isDiagramLayout(view)) return nothing;
+  if (!isDiagramLayout(view) || view.presentationMode) return nothing;
   if (!view.status) return nothing;
   const isMissingFromRecording = view.playback !== null && !view.timeline;
   return isMissingFromRecording ? nothing : html`<zs-timeline></zs-timeline>`;

@@ -31,12 +31,12 @@ export class TimelinePanel extends AppComponent {
   }
 
   protected override render(): TemplateResult {
-    const { timeline, connection, presentationMode, summary, eventChainId, now } = this.view;
+    const { timeline, connection, summary, eventChainId, now } = this.view;
     if (!timeline)
       return html`<p class="timeline-empty">${connection.state === "LIVE" ? "Loading events." : nothing}</p>`;
     const entry = getSelectedEntry(summary, eventChainId);
     const range = getTimelineRange(entry, eventChainId !== null, now);
-    const showsLog = this.mode.value === "log" && !presentationMode;
+    const showsLog = this.mode.value === "log";
     const lanes = (): TemplateResult =>
       html`<div
         class="lanes"
@@ -48,9 +48,7 @@ export class TimelinePanel extends AppComponent {
         ${renderLanes(this.view, timeline, range, entry)} ${this.renderOmittedNote(timeline)}
       </div>`;
     return html`<div class="timeline">
-      <div class="timeline-header">
-        ${presentationMode ? nothing : this.renderModeSwitch()} ${showsLog ? nothing : this.renderAxis(range)}
-      </div>
+      <div class="timeline-header">${this.renderModeSwitch()} ${showsLog ? nothing : this.renderAxis(range)}</div>
       ${showsLog ? html`<div class="log-frame"><zs-change-table></zs-change-table></div>` : lanes()}
     </div>`;
   }
