@@ -5,6 +5,9 @@ import type { ViewState } from "./view";
 /** The path of the demo's election for the users' own programs. */
 export const OPEN_ELECTION = "/election";
 
+/** The election and the registry that a new node of the lab joins. */
+export const NODE_GROUPS = ["/lab/election", "/lab/service_registry"];
+
 /** Returns whether a path in the demo belongs to the users' own programs, rather than to the lab or the classroom. */
 export function isUserPath(path: string): boolean {
   return !/^\/(lab|class)(\/|$)/.test(path);

@@ -61,6 +61,7 @@ export function renderKillLeaderButton(view: ViewState): TemplateResult | typeof
   const { method } = KILL_NODE;
   const nodes = Object.values(view.diagram?.nodes ?? {});
   if (!view.permissions.has(method) || !nodes.some((node) => node.lab?.is_managed)) return nothing;
+  if (view.diagram?.group?.startsWith("/lab/service_registry")) return nothing; // A registry has no leader.
   const leader = nodes.find((node) => node.is_leader && isAvailable(KILL_NODE, node.lab?.actions));
   return renderActionButton(
     view,

@@ -4,7 +4,7 @@ import { customElement } from "lit/decorators.js";
 import { clusterUrl } from "../../api/urls";
 import { escapeInvisible } from "../../format/names";
 import { formatDuration, formatTimeAgo } from "../../format/times";
-import { getUserElections, isUserPath } from "../../live/overview";
+import { getUserElections, isUserPath, NODE_GROUPS } from "../../live/overview";
 import type { ViewState } from "../../live/view";
 import { timeTravelLink } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
@@ -171,6 +171,7 @@ function fitHeadline(headline: HTMLElement): void {
 function renderAddNodeButton(view: ViewState): TemplateResult | typeof nothing {
   const { method } = ADD_NODE;
   if (!view.permissions.has(method) || !view.status?.lab) return nothing;
+  if (view.diagram?.group && !NODE_GROUPS.includes(view.diagram.group)) return nothing;
   // A running action is listed as "method id". This action has no target, so the key ends with the space.
   const isBusy = view.runningActions.has(`${method} `);
   return html`<button
