@@ -81,6 +81,8 @@ class LabReset:
             return "a workload exists"
         if difference := self._repair_classroom(topics["classroom"]) or self._repair_nodes(topics["diagram"]):
             return difference
+        for name in topics["lab"].get("ended", {}):
+            self._call("node.dismiss", id=name)
         # An open summary entry would absorb the next test's events, so wait until every entry has been closed.
         if open_entries := [
             entry for entry in topics["summary"].get("entries", {}).values() if entry.get("is_ongoing")

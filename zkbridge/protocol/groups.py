@@ -257,7 +257,7 @@ class Node(Message, frozen=True):
     States:
 
     - ``unresponsive``: the process has exited or stopped responding, but its session has not expired yet.
-    - ``dead``: the node's znodes were deleted. A lab node remains until it is dismissed, others for up to 10 minutes.
+    - ``dead``: the node's znodes were deleted. The diagram keeps only the nodes that died last.
     - ``orphaned``: the node stands for a persistent candidate znode that has no process and blocks all later
       candidates. The node's ID is the path of that znode.
 

@@ -119,6 +119,10 @@ class LabNode(Message, frozen=True):
     """The ID of the node that this node considers the leader."""
     fired_watch: FiredWatch | None = None
     """A watch of this node that fired in the last 10 s."""
+    entry_count: int = 1
+    """How often its session has joined the group. The diagram shows only the first of those znodes."""
+    deleted_znodes: list[Path] = []
+    """Its candidate or its registry entry, if they were deleted although its session is still open."""
 
 
 class EndedNode(Message, frozen=True):

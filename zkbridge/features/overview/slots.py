@@ -17,7 +17,7 @@ from zkbridge.model.clock_steps import shift
 from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.groups import Group, Member
 
-# Limits on the departed sessions that stay in a diagram. A managed client keeps its slot, because it can be restarted.
+# Limits on the departed sessions that stay in a diagram. The lab removes the slots of its nodes itself.
 MAX_TOMBSTONES = 24
 # The former members of a busy lock or registry must not crowd out the current ones.
 MAX_TRANSIENT_TOMBSTONES = 3
@@ -178,10 +178,8 @@ class SlotTracker:
         return self._groups.setdefault(self._main_path, self._create_slots(self._main_path))
 
     def _create_slots(self, group: Path) -> GroupSlots:
-        if not self._is_main_fixed:
-            return GroupSlots(group)
         # In the lab, users restart their own programs all the time.
-        return GroupSlots(group, MAX_TOMBSTONES if group == self._main_path else MAX_TRANSIENT_TOMBSTONES)
+        return GroupSlots(group, MAX_TRANSIENT_TOMBSTONES if self._is_main_fixed else None)
 
     def get_member_id(self, session: Hex) -> str:
         return self._names.get_managed(session).name or session

@@ -240,6 +240,10 @@ class EventCorrelator:
         kind = change.kind
         if change.owner and kind in ("created", "deleted"):
             self._remember(self._owners, path, change.owner)
+        if kind == "created" and change.owner:
+            # Sequence numbers start again under a new parent. An earlier deletion of this path explains nothing now.
+            self.log.forget(("deleted", path))
+            self.log.forget(("refused", path))
         if kind == "deleted" and change.owner:
             self._log_ephemeral_deletion(change, deletion_counts.pop(change.owner, 0))
         elif kind == "created" and change.owner and self._is_recognized_member(path):
@@ -267,10 +271,13 @@ class EventCorrelator:
         path = change.path
         process = self.get_process(subject)
         fault = process.fault if process.session == session else None
+        if process.session == session:
+            process.deleted_paths.add(path)
         request = self._find_expiry_request(session, change.at)
         # If one transaction deletes several ephemerals and leaves their session with none, the session has ended.
         # A single deletion is ambiguous, because the client may have deleted the znode itself. The deletions of one
         # transaction can arrive in separate batches, so count those from earlier batches too.
+        # The lab's nodes report their faults, so this guess is not made for them. Deleting /lab would look the same.
         earlier_deletions = [
             event
             for event in self.log.partitions[0].values()
@@ -279,7 +286,7 @@ class EventCorrelator:
             and change.zxid
             and event.zxid == change.zxid
         ]
-        is_bulk_deletion = deletion_count + len(earlier_deletions) > 1 and not change.inferred
+        is_bulk_deletion = deletion_count + len(earlier_deletions) > 1 and not change.inferred and not process.is_node
         suggests_session_end = is_bulk_deletion or fault is not None or request is not None
         if deletion_count and not self.get_ephemerals(session) and suggests_session_end:
             session_end = self._log_from_change(
@@ -436,6 +443,7 @@ class EventCorrelator:
                 self._log_record(ev.WatchFired, record, ("deleted", path), ("fired", subject))
             case "elected":
                 process.elected_at = at
+                process.registry_entry = ""
                 process.watched_path = ""
                 self._on_node_elected(record, process)
             case "acknowledged":
@@ -445,6 +453,8 @@ class EventCorrelator:
                     is_recent = election is not None and at - election.at <= _REACTION_WINDOW_MS
                     self._log_record(ev.LeaderAcknowledged, record, ("elected", path) if is_recent else None)
             case "registered":
+                process.registry_entry = path
+                self.log.forget(("left", path))
                 self._remember(self._registry_entries, path, name_of(path))
                 self._remember(self._owners, path, process.session)
             case "unregistered":
@@ -509,6 +519,7 @@ class EventCorrelator:
             self._log_record(ev.ClientReconnected, record, cause)
             return
         process.session = record.session
+        process.deleted_paths.clear()
         self._remember(self._nodes_by_session, record.session, subject)
         for event in self.log.sorted_events():
             # The session's znodes can appear before the node reports its session. Attribute earlier events to the node.
@@ -762,6 +773,7 @@ class EventCorrelator:
             if not path:
                 continue
             if process.exited_at is None:
+                process.deleted_paths = {path, process.registry_entry} - {"", *self.get_ephemerals(process.session)}
                 if subject not in present_members:
                     self._add(ev.EphemeralDeleted, bridge_exited_at, subject, path, is_inferred=True)
             elif not self.get_ephemerals(process.session):

@@ -7,7 +7,7 @@ import msgspec
 from zkbridge.bridge import Features
 from zkbridge.features.applications.names import put_bounded
 from zkbridge.features.overview.diagram import SESSION_END_LABELS, DiagramRenderer
-from zkbridge.features.overview.slots import GroupSlots, Slot
+from zkbridge.features.overview.slots import MAX_TRANSIENT_TOMBSTONES, GroupSlots, Slot
 from zkbridge.features.sessions.registry import TrackedSession
 from zkbridge.lab.faults_topic import LabTopicState
 from zkbridge.lab.narrative import types as ev
@@ -81,6 +81,18 @@ class LabDiagram(DiagramRenderer):
                 group_slots.dismiss(process.id)
         if process.election in ("", self._slots.main.path) and not process.is_dismissed:
             self._slots.main.get_or_create(process.id)
+        self.remove_old_tombstones()
+
+    def remove_old_tombstones(self) -> None:
+        """Keep only the nodes that exited last in each diagram. The Lab page still lists the others."""
+        for group_slots in self._slots:
+            exits = sorted(
+                (max(exited_at, slot.departed_at or 0), member_id)
+                for member_id, slot in group_slots.slots.items()
+                if not slot.is_present and (exited_at := self._correlator.get_process(member_id).exited_at) is not None
+            )
+            for _, member_id in exits[:-MAX_TRANSIENT_TOMBSTONES]:
+                group_slots.dismiss(member_id)
 
     def on_node_traced(self, trace: ClientTrace) -> None:
         put_bounded(self._traces, format_hex(trace.session), trace, _MAX_TRACES)
@@ -149,9 +161,18 @@ class LabDiagram(DiagramRenderer):
         return self._correlator.get_process(node_id).election or self._slots.main.path
 
     def find_node(self, node_id: str, now: Ms) -> Node | None:
-        """Find a member in any diagram. If a session is in several, prefer one in which it can be dismissed."""
+        """Find a member in any diagram. If a session is in several, prefer one in which it can be dismissed.
+
+        A node of the lab is found until it is dismissed, even if no diagram shows it.
+        """
         if is_node(node_id):
-            return self.value(self.get_group_of(node_id), now).nodes.get(node_id)
+            process = self._correlator.processes.get(node_id)
+            if process is None or process.is_dismissed:
+                return None
+            group = self.get_group_of(node_id)
+            return self.value(group, now).nodes.get(node_id) or self._render_node(
+                member_id=node_id, index=0, slot=Slot(), path=group, queue=[], watches=[], now=now
+            )
         paths = [group_slots.path for group_slots in self._slots if node_id in group_slots.slots]
         nodes = (node for path in paths if (node := self.value(path, now).nodes.get(node_id)))
         return min(nodes, key=lambda node: node.state != "dead", default=None)
@@ -229,7 +250,11 @@ class LabDiagram(DiagramRenderer):
             pid=process.pid if process.is_running else None,
             is_managed=process.is_node,
             actions=_list_actions(process, node.state),
+            entry_count=self._count_entries(slot, path),
+            deleted_znodes=self._list_deleted_znodes(process),
         )
+        if slot.path in lab_node.deleted_znodes:
+            node = msgspec.structs.replace(node, znode="", sequence_number=None)
         return msgspec.structs.replace(
             node,
             server=node.server or reported_server,
@@ -237,12 +262,32 @@ class LabDiagram(DiagramRenderer):
             lab=lab_node,
         )
 
+    def _count_entries(self, slot: Slot, path: Path) -> int:
+        """Count the session's member znodes that have the same parent as the one that the diagram shows."""
+        group = self._detector.get(path)
+        if group is None or not slot.session or not slot.is_present:
+            return 1
+        parent = parent_of(slot.path)
+        return sum(member.session == slot.session and parent_of(member.path) == parent for member in group.members)
+
+    def _list_deleted_znodes(self, process: Process) -> list[Path]:
+        """Return the znodes that a running node relies on, but that were deleted although its session is open."""
+        deleted = process.deleted_paths & {process.candidate, process.registry_entry}
+        if not deleted or not process.is_running or process.connection == "lost":
+            return []
+        session = process.session
+        if self._correlator.log.get(("session_ended", session)) or self._sessions.ended.get(session):
+            return []
+        # A path is used again if its parent has been deleted too.
+        return sorted(deleted.difference(self._correlator.get_ephemerals(session)))
+
     def _get_state(self, member_id: str, slot: Slot, tracked: TrackedSession, timeout_ms: int) -> tuple[NodeState, Ms]:
         process = self._correlator.get_process(member_id)
         departure = self._list_departure(member_id, slot)
         departed_at = departure[0].at if departure else slot.departed_at
         owns_ephemerals = process.is_node and bool(self._correlator.get_ephemerals(process.session))
-        if not (slot.is_present or owns_ephemerals) and (died_at := dead_since(process, departed_at)) is not None:
+        has_session = slot.is_present or owns_ephemerals or bool(self._list_deleted_znodes(process))
+        if not has_session and (died_at := dead_since(process, departed_at)) is not None:
             return "dead", died_at
         if process.exited_at is not None:
             return "unresponsive", process.exited_at

@@ -167,6 +167,7 @@ class NarrativeFeature:
         if ready or groups or is_initial:
             self._correlator.on_tree_changes(ready, groups, now_ms, is_initial=is_initial)
             self._describe_nodes()
+            self.diagram.remove_old_tombstones()
             self.changed.send()
 
     def _describe_nodes(self) -> None:

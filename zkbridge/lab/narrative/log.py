@@ -85,6 +85,9 @@ class EventLog:
             if event.at - effect.at < _MAX_CAUSE_DELAY_MS:
                 link_cause(effect, event)
 
+    def forget(self, key: EventKey) -> None:
+        self._events_by_key.pop(key, None)
+
     def get(self, key: EventKey) -> Event | None:
         return self._events_by_key.get(key)
 

@@ -54,6 +54,10 @@ class Process(msgspec.Struct):
     # The znode that represents the process in its election.
     candidate: Path = ""
     joined_at: Ms = 0
+    # The znode with which a worker has registered. Cleared when it is elected, because it then deletes that znode.
+    registry_entry: Path = ""
+    # The ephemeral znodes of the current session that have been deleted.
+    deleted_paths: set[Path] = set()
     # Set only if the process takes part in an election other than the lab's default one.
     election: Path = ""
     # When the process reported that it is the leader. None unless it still believes so, which a paused process does.

@@ -2,6 +2,7 @@
 // which can disagree with the tree. `node.position` is its rank among the candidates, starting at 1.
 import { escapeInvisible } from "../../format/names";
 import { formatOrdinal } from "../../format/numbers";
+import { nameOf } from "../../format/paths";
 import { formatCountdown, formatDuration, formatTimeOfDay } from "../../format/times";
 import {
   claimsToLead,
@@ -47,8 +48,15 @@ export function describeNode(node: Node, diagram: Diagram, now: number): Sentenc
   if (node.state === "dead") return [subject, describeEndedSession(node)];
   if (node.state === "starting") return [subject, " is starting. It has no session yet."];
   const role = node.is_leader ? describeLeader(node, diagram) : describeFollower(node, diagram);
-  if (!isMissingHeartbeats(node)) return role;
+  if (!isMissingHeartbeats(node)) return [...describeDeletedZnodes(node), ...role];
   return [subject, describeMissingHeartbeats(node), describeExpiry(node, diagram, now), ...role];
+}
+
+function describeDeletedZnodes({ lab }: Node): string[] {
+  const paths = lab?.deleted_znodes ?? [];
+  if (!paths.length) return [];
+  const subject = paths.length > 1 ? "Its znodes were" : `Its znode ${nameOf(paths[0]!)} was`;
+  return [`${subject} deleted, but its session is still open. “Reset lab” replaces the node. `];
 }
 
 /** The text continues a sentence that starts with the node's name. */

@@ -18,7 +18,7 @@ import type { Diagram, Ensemble, Node } from "../../live/protocol";
 
 interface StatusLine {
   text: string;
-  /** Selects the color. A small cell shows only the first line that is not "plain". */
+  /** Selects the color. A small cell hides a "plain" line, and never a "fail" line. */
   tone: "plain" | "strong" | "new" | "lead" | "fail";
 }
 
@@ -70,8 +70,10 @@ function describeProblem(node: Node, diagram: Diagram): string {
   // An "orphaned" candidate is a persistent znode that has no process.
   if (node.state === "orphaned") return "persistent";
   if (lab?.connection === "lost") return "session lost";
+  if (lab?.deleted_znodes?.length) return "znode deleted";
   if (lab?.link_fault) return getPartition(node) || "slow link";
   if (lab?.connection === "suspended") return "connection lost";
+  if (lab?.entry_count && lab.entry_count > 1) return `${lab.entry_count} entries`;
   // Zooscope finds such bugs by tracing the node's requests.
   if (node.problem) return "election bug";
   // `known_leader` is the leader that the node reports, whereas `diagram.leader` is derived from the znodes.

@@ -13,7 +13,7 @@ import { QueryParam } from "../../ui/query_param";
 import { styles } from "../../ui/styles_directive";
 import { type Column, renderTable } from "../../ui/table";
 import { TopicController } from "../../ui/topic_controller";
-import { ADD_NODE, findAction, type LabAction, NO_TARGET, renderActionButton } from "../actions";
+import { type Action, ADD_NODE, findAction, type LabAction, NO_TARGET, renderActionButton } from "../actions";
 import "../messages";
 import "../tracing";
 import { renderFaultList, renderHealAllButton } from "./faults";
@@ -119,6 +119,7 @@ function renderTracing(view: ViewState): TemplateResult {
 }
 
 const START_NODE = findAction("node.start")!;
+const EXITED_NODE_ACTIONS = [START_NODE, findAction("node.dismiss")!];
 
 const BULK_ADD_COUNT = 10;
 
@@ -162,7 +163,7 @@ function renderExitedNodes(view: ViewState): TemplateResult | typeof nothing {
     ([name, { at, reason }]) =>
       html`<li>
         <p><b>${escapeInvisible(name)}</b> <span>${escapeInvisible(reason)}, ${formatTimeAgo(view.now - at)}</span></p>
-        ${canStart ? renderStartButton(view, name) : nothing}
+        ${EXITED_NODE_ACTIONS.map((action) => renderExitedNodeButton(view, action, name))}
       </li>`,
   );
   return html`<h3>Exited nodes</h3>
@@ -172,21 +173,22 @@ function renderExitedNodes(view: ViewState): TemplateResult | typeof nothing {
     </ul>`;
 }
 
-function renderStartButton(view: ViewState, name: string): TemplateResult {
-  // A node can restart only after its session has expired. The page knows that only for the nodes in the diagram. For
-  // other nodes the button stays enabled, and the backend rejects a start that is too early.
+function renderExitedNodeButton(view: ViewState, action: Action, name: string): TemplateResult | typeof nothing {
+  if (!view.permissions.has(action.method)) return nothing;
+  // Both actions must wait until the session has expired. The page knows that only for the nodes in the diagram. For
+  // other nodes the button stays enabled, and the backend rejects a request that is too early.
   const node = view.diagram?.nodes[name];
   const hasSession = node !== undefined && !node.lab?.actions?.includes("start");
   return renderActionButton(
     view,
     {
-      method: START_NODE.method,
+      method: action.method,
       id: name,
-      ariaLabel: `Start ${name}`,
+      ariaLabel: `${action.label} ${name}`,
       tooltip: hasSession ? "Available after its session expires" : "",
       disabled: hasSession,
     },
-    html`${icon(START_NODE.icon)}Start`,
+    html`${icon(action.icon)}${action.label}`,
   );
 }
 
