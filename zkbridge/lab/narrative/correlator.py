@@ -15,6 +15,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from itertools import pairwise
 from math import inf
 from typing import Any, NamedTuple, TypeVar
 
@@ -141,6 +142,7 @@ class EventCorrelator:
         # Servers that were down and have not served clients again yet.
         self._down_servers: set[str] = set()
         self._undated_deletions: dict[Path, Event] = {}
+        self._last_deletion: Change | None = None
         self._had_quorum = False
         self._first_read_at: Ms = inf
 
@@ -204,8 +206,14 @@ class EventCorrelator:
         if self._reconnection is not None:
             self._reconnection.count += sum(change.inferred for change in changes)
         deletion_counts = Counter(change.owner for change in changes if change.kind == "deleted" and change.owner)
+        ending_sessions = self._find_ending_sessions(changes)
         for change in changes:
-            self._log_change(change, previous_groups, deletion_counts)
+            if change.kind == "deleted" and change.owner:
+                self._log_ephemeral_deletion(
+                    change, deletion_counts.pop(change.owner, 0), resembles_session_end=change.owner in ending_sessions
+                )
+            else:
+                self._log_change(change, previous_groups)
         at = max((change.at for change in changes if not change.inferred), default=now)
         for path, old in previous_groups.items():
             new = self.groups.get(path)
@@ -227,26 +235,34 @@ class EventCorrelator:
                 self._remember(self._groups_by_member, member.path, path)
                 self._remember(self._owners, member.path, member.session)
 
-    def _log_change(
-        self, change: Change, previous_groups: Mapping[Path, Group | None], deletion_counts: Counter[Hex]
-    ) -> None:
-        """Log one znode change.
+    def _find_ending_sessions(self, changes: Sequence[Change]) -> set[Hex]:
+        """Return the sessions that have lost two ephemerals in the way that the end of a session deletes them.
 
-        ``previous_groups`` holds the previous state of the groups that changed in this batch. ``deletion_counts`` holds
-        the number of ephemerals that each session lost in this batch. This method removes a session's count when it
-        logs the session's first deletion.
+        ZooKeeper then deletes nothing in between, and keeps the parents. A user who deletes /lab also removes both
+        znodes of each node in one transaction, but one parent after the other.
+        """
+        deletions = [change for change in (self._last_deletion, *changes) if change and change.kind == "deleted"]
+        self._last_deletion = deletions[-1] if deletions else None
+        deleted_paths = {change.path for change in changes if change.kind == "deleted"}
+        return {
+            second.owner
+            for first, second in pairwise(deletions)
+            if first.owner == second.owner and parent_of(second.path) not in deleted_paths
+        }
+
+    def _log_change(self, change: Change, previous_groups: Mapping[Path, Group | None]) -> None:
+        """Log a znode change other than the deletion of an ephemeral.
+
+        ``previous_groups`` holds the previous state of the groups that changed in this batch.
         """
         path = change.path
         kind = change.kind
-        if change.owner and kind in ("created", "deleted"):
-            self._remember(self._owners, path, change.owner)
         if kind == "created" and change.owner:
+            self._remember(self._owners, path, change.owner)
             # Sequence numbers start again under a new parent. An earlier deletion of this path explains nothing now.
             self.log.forget(("deleted", path))
             self.log.forget(("refused", path))
-        if kind == "deleted" and change.owner:
-            self._log_ephemeral_deletion(change, deletion_counts.pop(change.owner, 0))
-        elif kind == "created" and change.owner and self._is_recognized_member(path):
+        if kind == "created" and change.owner and self._is_recognized_member(path):
             cause = ("session", change.owner) if is_node(self.subject_of(change.owner)) else None
             self._log_from_change(ev.MemberJoined, change, cause, ("joined", path))
         elif change.inferred or path in previous_groups or (kind, path) == ("created", LAB_ROOT):
@@ -260,15 +276,16 @@ class EventCorrelator:
                 _ZNODE_EVENTS[kind], change, key=(kind, path) if kind == "deleted" else None, count=change.writes
             )
 
-    def _log_ephemeral_deletion(self, change: Change, deletion_count: int) -> None:
+    def _log_ephemeral_deletion(self, change: Change, deletion_count: int, *, resembles_session_end: bool) -> None:
         """Log the deletion of an ephemeral, and the end of its session if the deletion implies that.
 
         ``deletion_count`` is the number of ephemerals that the session lost in this batch, or 0 if they were already
-        counted.
+        counted. ``resembles_session_end`` is true for the result of `_find_ending_sessions`.
         """
         session = change.owner
         subject = self.subject_of(change.owner)
         path = change.path
+        self._remember(self._owners, path, session)
         process = self.get_process(subject)
         fault = process.fault if process.session == session else None
         if process.session == session:
@@ -277,7 +294,6 @@ class EventCorrelator:
         # If one transaction deletes several ephemerals and leaves their session with none, the session has ended.
         # A single deletion is ambiguous, because the client may have deleted the znode itself. The deletions of one
         # transaction can arrive in separate batches, so count those from earlier batches too.
-        # The lab's nodes report their faults, so this guess is not made for them. Deleting /lab would look the same.
         earlier_deletions = [
             event
             for event in self.log.partitions[0].values()
@@ -286,7 +302,7 @@ class EventCorrelator:
             and change.zxid
             and event.zxid == change.zxid
         ]
-        is_bulk_deletion = deletion_count + len(earlier_deletions) > 1 and not change.inferred and not process.is_node
+        is_bulk_deletion = deletion_count + len(earlier_deletions) > 1 and not change.inferred and resembles_session_end
         suggests_session_end = is_bulk_deletion or fault is not None or request is not None
         if deletion_count and not self.get_ephemerals(session) and suggests_session_end:
             session_end = self._log_from_change(
