@@ -444,6 +444,8 @@ class EventCorrelator:
                 process.joined_at = at
                 process.elected_at = None
                 process.watched_path = ""
+                if (earlier_join := self.log.get(("joined", path))) and earlier_join.subject != subject:
+                    self.log.forget(("joined", path))  # Another node had this path before the election was deleted.
                 # A join is normally logged when its znode is created. If the node joined before the bridge first read
                 # the tree, the bridge never sees that creation, so log the join from this record.
                 if at < self._first_read_at and self.log.get(("joined", path)) is None:

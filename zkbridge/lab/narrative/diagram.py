@@ -276,7 +276,9 @@ class LabDiagram(DiagramRenderer):
         if not deleted or not process.is_running or process.connection == "lost":
             return []
         session = process.session
-        if self._correlator.log.get(("session_ended", session)) or self._sessions.ended.get(session):
+        # The servers also report the expiry of a node that was stalled by something other than the lab.
+        ended = self._sessions.ended.get(session)
+        if self._correlator.log.get(("session_ended", session)) or (ended is not None and ended.cause):
             return []
         # A path is used again if its parent has been deleted too.
         return sorted(deleted.difference(self._correlator.get_ephemerals(session)))

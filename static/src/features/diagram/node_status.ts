@@ -44,9 +44,11 @@ export function getNodeStatusLines(node: Node, diagram: Diagram, now: number, no
   if (node.state === "dead") return getEndedSessionLines(node);
   if (node.state === "starting") return [line("new", "starting"), line("plain", "no session")];
   if (isMissingHeartbeats(node)) return getExpiringLines(node, diagram, now);
-  const role = getRoleLine(node, diagram, note);
   const problem = describeProblem(node, diagram);
-  if (problem) return [line("fail", problem), role];
+  // The first scenario shows the nodes only as clients, without their election.
+  if (!diagram.group) return [problem ? line("fail", problem) : line("plain", "connected")];
+  const role = getRoleLine(node, diagram, note);
+  if (problem) return node.znode ? [line("fail", problem), role] : [line("fail", problem)];
   if (!node.is_leader) return hasJustJoined(node, now) ? [line("new", "just joined"), role] : [role];
   if (diagram.leaderless) return [role];
   // Only the lab's own nodes report whether they know that they lead.

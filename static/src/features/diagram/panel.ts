@@ -60,7 +60,7 @@ export class DiagramPanel extends AppComponent {
       ({ width }) => renderStage(view, width, picture, address),
     );
     return html`<div class="diagram" ?data-recorded=${Boolean(picture)}>
-      ${picture ? LEGEND : renderDiagramHeading(view)}
+      ${picture ? nothing : renderDiagramHeading(view)} ${picture?.diagram?.group ? LEGEND : nothing}
       <div class="diagram-stage" @keydown=${picture ? nothing : handleArrowKey}>${stage}</div>
     </div>`;
   }

@@ -74,7 +74,7 @@ describe("servers with one vote each", () => {
     expect(getConfirmationParagraphs("server.kill", leader, threeServers)).toEqual([
       "Killing server 2 leaves 2 of 3 servers. There is still a quorum, and it can lose no more.",
       "It is the quorum leader. Clients have to wait until a new leader is elected. " +
-        "All connections are interrupted, but sessions stay alive.",
+        "All connections are interrupted. Clients that know another server, as the lab’s nodes do, reconnect to it and keep their sessions.",
     ]);
   });
 });
@@ -140,7 +140,7 @@ describe("changing the number of voters", () => {
       "Leaves 2 voters, quorum of 2, fault tolerance drops from 1 to 0.",
     );
     // Server 2 is the leader.
-    expect(getConfirmationParagraphs("server.remove", threeServers.servers["2"]!, threeServers).at(-1)).toContain(
+    expect(getConfirmationParagraphs("server.remove", threeServers.servers["2"]!, threeServers).at(-2)).toContain(
       "elected immediately",
     );
     expect(getConfirmationParagraphs("server.wipe", threeServers.servers["3"]!, threeServers)[0]).toContain(

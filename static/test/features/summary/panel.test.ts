@@ -67,8 +67,11 @@ describe("the summary", () => {
     expect(findButton(["kill"], new Set())).toBeNull();
   });
 
-  it("offers to add a node only in the lab and with permission", () => {
-    const findButton = (overrides: Partial<ViewState>) => renderEntry({}, overrides).querySelector(".add-node");
+  it("offers to add a node only above the lab's groups and with permission", () => {
+    const diagram = { ...sample("five").diagram!, group: "/lab/election" };
+    const findButton = (overrides: Partial<ViewState>) =>
+      renderEntry({}, { diagram, ...overrides }).querySelector(".add-node");
+    expect(findButton({ diagram: { ...diagram, group: "/election" } })).toBeNull();
     expect(findButton({})).not.toBeNull();
     expect(findButton({ permissions: new Set() })).toBeNull();
     expect(findButton({ status: { ...sample("five").status!, lab: false } })).toBeNull();

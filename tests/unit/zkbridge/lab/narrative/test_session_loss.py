@@ -116,3 +116,27 @@ def test_link_fault_does_not_restart_the_server_state() -> None:
     assert server.since < partitioned_at
     heal(cluster, process_id="server-1", to="server-2")
     assert cluster.ensemble.servers["1"].link_fault == ""
+
+
+def test_node_whose_candidate_is_deleted_stays_alive_without_that_znode() -> None:
+    cluster = SimulatedCluster().start_nodes(3)
+    cluster.delete(cluster.candidates["ceres"])
+    node = cluster.advance(1_500).diagram.nodes["ceres"]
+    assert (node.state, node.znode, node.lab.deleted_znodes) == ("alive", "", [cluster.candidates["ceres"]])
+
+
+@pytest.mark.parametrize(("node_count", "is_one_batch"), [(5, True), (5, False), (2, True)])
+def test_deleting_the_labs_znodes_ends_no_session(node_count: int, is_one_batch: bool) -> None:
+    cluster = SimulatedCluster().start_nodes(node_count)
+    paths = [*cluster.candidates.values(), *cluster.registry_entries.values(), "/lab/election", "/lab/service_registry"]
+    zxid = cluster.zxid
+    for batch in [paths] if is_one_batch else [[path] for path in paths]:
+        cluster.zxid = zxid
+        cluster.delete(*batch)
+    nodes = cluster.advance(1_500).diagram.nodes.values()
+    assert [(node.state, bool(node.lab.deleted_znodes)) for node in nodes] == [("alive", True)] * node_count
+    assert "ended" not in cluster.headline
+
+
+def test_expiry_and_failover_are_not_shown_as_deleted_znodes() -> None:
+    assert not any(node.lab.deleted_znodes for node in partition_leader_until_expiry().diagram.nodes.values())
