@@ -10,7 +10,7 @@ from dashboard.jobs import store
 from zkbridge.protocol import calls, lab
 from zkbridge.protocol.base import Message
 from zkbridge.protocol.message_diagram import ReadMessages, RecentMessages
-from zkbridge.protocol.scenarios import RunReference, RunScenario, ScenarioTarget, ShowStep
+from zkbridge.protocol.scenarios import ResetLab, RunReference, RunScenario, ScenarioTarget, ShowStep
 from zkbridge.protocol.workload import StartWorkload, StopWorkload, WorkloadStarted, WorkloadStopped
 
 router = Router("lab")
@@ -128,6 +128,12 @@ async def get_messages(request: ApiRequest, id: str = "") -> RecentMessages:
 @router.post("/lab/heal", summary="Heal all faults in the lab")
 async def heal_all(request: ApiRequest, body: lab.HealAll) -> Done[lab.HealedFaults]:
     return await run_action(request, calls.LAB_HEAL, body)
+
+
+@router.post("/lab/reset", status=202, summary="Return the lab to the state in which the demo started")
+async def reset_lab(request: ApiRequest, body: ResetLab) -> Done[Message]:
+    """The field `reset` of the `scenario` topic reports the progress."""
+    return await run_action(request, calls.LAB_RESET, body)
 
 
 # Scenarios

@@ -11,6 +11,7 @@ from zkbridge.lab import credentials, description, fenced_storage, network
 from zkbridge.lab.java import Java, supports_hosts_file
 from zkbridge.lab.node_programs import NodeFactory
 from zkbridge.lab.process_log import ProcessLogReader, ProcessLogWriter
+from zkbridge.lab.records import LabState
 from zkbridge.lab.servers import EnsemblePlan, LabServers, plan_ensemble
 from zkbridge.lab.supervisor import LabSupervisor
 from zkbridge.launcher.ports import free_ports
@@ -197,6 +198,7 @@ class Demo(Site):
                 process_log=str(self.records),
                 supervisor_socket=self.lab.endpoint,
                 max_nodes=MAX_NODES,
+                initial_state=LabState(voters=len(self.ensemble.ports), nodes=self.nodes),
                 has_network_faults=self.lab.network is not None,
                 trace_socket=str(self.lab.network.trace_socket) if self.lab.network is not None else "",
                 has_acls=True,

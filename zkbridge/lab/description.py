@@ -8,6 +8,7 @@ from pathlib import Path
 import msgspec
 
 from zkbridge.lab.paths import OPEN_ELECTION
+from zkbridge.lab.records import LabState
 from zkbridge.lab.variants import CHAIN
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import Member
@@ -30,6 +31,8 @@ class LabDescription(msgspec.Struct, frozen=True):
     # The socket on which the supervisor accepts commands (see `zkbridge.lab.client.LabClient`).
     supervisor_socket: str
     max_nodes: int = 40
+    # What "Reset lab" restores.
+    initial_state: LabState = LabState()
     # Whether links can be partitioned or slowed down (see `zkbridge.lab.network`).
     has_network_faults: bool = False
     # Whether ACLs prevent clients outside the lab from changing the lab's znodes (see `zkbridge.lab.credentials`).

@@ -56,9 +56,10 @@ TIME_LIMIT = "its time limit"
 
 
 class LabState(msgspec.Struct, frozen=True, omit_defaults=True):
-    """The state of the lab before a scenario runs. The lab is reset to this state afterward."""
+    """A state to which the lab is reset: the one before a scenario, or the one in which the demo started."""
 
-    servers: list[str] = []  # Server ids.
+    voters: int = 0
+    observers: int = 0
     nodes: int = 0  # The number of running nodes.
     # The number of running nodes in the herd effect demo, an election in which every candidate watches the leader.
     herd: int = 0

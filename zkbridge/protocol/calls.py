@@ -237,6 +237,7 @@ LINK_SLOW = _declare("link.slow", lab.SlowLink, lab.InjectedFault, "link.slow")
 LINK_HEAL = _declare("link.heal", lab.LinkTarget, Message, "link.heal")
 LAB_MESSAGES = _declare("lab.messages", message_diagram.ReadMessages, message_diagram.RecentMessages)
 LAB_HEAL = _declare("lab.heal", lab.HealAll, lab.HealedFaults, "lab.heal")
+LAB_RESET = _declare("lab.reset", scenarios.ResetLab, Message, "scenario.run")
 SCENARIO_RUN = _declare("scenario.run", scenarios.RunScenario, scenarios.RunReference, "scenario.run")
 SCENARIO_STEP = _declare("scenario.step", scenarios.ShowStep, scenarios.RunReference, "scenario.run")
 SCENARIO_RESET = _declare("scenario.reset", scenarios.ScenarioTarget, scenarios.RunReference, "scenario.run")
@@ -272,7 +273,7 @@ CANCELABLE_METHODS = frozenset({SEARCH_READ.name, SUBTREE_COUNT.name, USAGE_READ
 
 MUTATING_METHODS = frozenset(name for name, command in COMMANDS.items() if command.mutates)
 
-SCENARIO_CONTROL_METHODS = (SCENARIO_STEP.name, SCENARIO_RESET.name)
+SCENARIO_CONTROL_METHODS = (SCENARIO_STEP.name, SCENARIO_RESET.name, LAB_RESET.name)
 WORKLOAD_METHODS = (WORKLOAD_START.name, WORKLOAD_STOP.name, WORKLOAD_CLEAR.name)
 
 NODE_ACTIONS = ("stop", "kill", "pause", "resume", "start", "dismiss")

@@ -43,6 +43,22 @@ class ScenarioTarget(Request, frozen=True):
     """If set, the command fails unless the current scenario has this name."""
 
 
+class ResetLab(Request, frozen=True):
+    """``lab.reset``: end any scenario, and return the lab to the state in which the demo started."""
+
+    actor: Actor = ""
+
+
+class LabReset(Message, frozen=True):
+    """The progress of ``lab.reset``."""
+
+    state: Literal["running", "done", "failed"]
+    message: str = ""
+    """The current step, or which step has failed and why."""
+    progress: float = 0
+    """The fraction of the steps that have finished."""
+
+
 class RunReference(Message, frozen=True):
     """The ID of the affected run. The ``scenario`` topic reports its progress."""
 
@@ -59,7 +75,7 @@ class Scenario(Message, frozen=True):
     blocked_reason: str = ""
     """Why the scenario cannot run now. Empty if it can."""
     required_servers: int | None = None
-    """The number of servers to bring this lab to, if it has an unsuitable number and can be resized."""
+    """The number of servers to bring this lab to, if it has an unsuitable number."""
     missing_nodes: int = 0
     """How many nodes must be added."""
     heading: str = ""
@@ -227,3 +243,5 @@ class Scenarios(Message, frozen=True):
     current: ScenarioRun | None = None
     past: list[FinishedRun] = []
     """The last 100 runs, newest first."""
+    reset: LabReset | None = None
+    """The reset of the whole lab that is in progress, or the last one if no scenario has started since."""

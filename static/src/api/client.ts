@@ -86,6 +86,7 @@ const ACTION_PATHS = {
   "link.slow": "/api/links/slow",
   "link.heal": "/api/links/heal",
   "lab.heal": "/api/lab/heal",
+  "lab.reset": "/api/lab/reset",
   "ensemble.restart": "/api/ensemble/restart",
   "scenario.run": "/api/scenarios/{name}/run",
   "scenario.step": "/api/scenarios/{name}/step",

@@ -7,6 +7,7 @@ import {
   forecastQuorum,
   getConfirmationParagraphs,
   RECONNECTION,
+  RESET_LAB,
   ROLLING_RESTART,
 } from "../features/actions";
 import type { PartitionRequest } from "../features/lab";
@@ -40,6 +41,12 @@ export function getConfirmation(request: ActionRequest, view: ViewState): Confir
   if (method === "classroom.end")
     return buildConfirmation("End the class", [
       "This closes the sessions of all phones. No phone can join until you allow joining again.",
+    ]);
+  if (method === RESET_LAB.method)
+    return buildConfirmation(RESET_LAB.label, [
+      "This ends any scenario, fault and workload, restores the initial number of servers, repairs /lab, and replaces " +
+        "the lab’s nodes with new ones.",
+      "Links, phones, the history and the znodes of your own programs stay.",
     ]);
   const action = findAction(method);
   if (!action) return null;

@@ -69,7 +69,8 @@ function renderSummary(view: ViewState): unknown {
 }
 
 function renderFaults(view: ViewState): unknown {
-  return isDiagramLayout(view) && !view.presentationMode ? lab?.renderFaultBanner(view) : nothing;
+  if (!isDiagramLayout(view)) return nothing;
+  return [lab?.renderResetBar(view), view.presentationMode ? nothing : lab?.renderFaultBanner(view)];
 }
 
 function renderDiagram(view: ViewState): unknown {

@@ -46,7 +46,7 @@ const GLOBAL_SHORTCUTS: readonly Shortcut[] = [
   {
     keys: ["←", "→"],
     description: "Show the scenario’s previous or next step (or Page Up, and Page Down or Space)",
-    getCommand: stepThroughScenario,
+    getCommand: (key, view) => lab!.getStepCommandForKey(key, view),
     isAvailable: (view) => isPlayingScenario(view) && view.permissions.has("scenario.run"),
   },
   {
@@ -139,12 +139,6 @@ function showNextEntry(view: ViewState): Command | null {
   if (!hasNextEntry) return null;
   // `getNextEntryId` returns null if the next entry is the latest one, so that the summary follows new entries again.
   return { type: "show-event-chain", id: getNextEntryId(view) };
-}
-
-/** A presenter's remote sends one of these pairs of keys, depending on the model. */
-function stepThroughScenario(key: string, view: ViewState): Command | null {
-  if (["ArrowLeft", "ArrowUp", "PageUp"].includes(key)) return lab!.getStepCommand(view, -1);
-  return ["ArrowRight", "ArrowDown", "PageDown", " "].includes(key) ? lab!.getStepCommand(view, 1) : null;
 }
 
 function znodeAction(action: ZnodeActionId): (view: ViewState) => Command | null {

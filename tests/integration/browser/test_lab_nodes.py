@@ -12,6 +12,7 @@ from tests.integration.browser.conftest import OpenPage
 from tests.integration.browser.demo import Demo
 from tests.integration.browser.page import SESSION_COUNTDOWN, Page
 from tests.support.lab_reset import LabReset
+from zkbridge.lab import credentials
 
 # The session timeout in zkbridge.lab.node.
 SESSION_TIMEOUT_SECONDS = 4.0
@@ -129,3 +130,54 @@ def test_paused_node_expires_and_rejoins_with_new_znode(operator: Page, demo: De
         "the node has a new znode", lambda: re.search(r"c_\d{10}", operator.nodes()[name]["label"])
     )
     assert int(new_znode.group()[2:]) > int(old_znode.group()[2:])
+
+
+def test_deleted_candidate_is_named_and_a_reset_replaces_the_nodes(operator: Page, demo: Demo) -> None:
+    old_nodes = set(operator.open().wait_until("the diagram is drawn", operator.nodes))
+    with demo.zookeeper() as client:
+        client.add_auth("digest", credentials.read(demo.run_dir / credentials.FILE_NAME))
+        client.delete(f"/lab/election/{max(client.get_children('/lab/election'))}")
+    expect(operator.find(".node .line.fail")).to_have_text("znode deleted")
+    operator.button("Reset lab…").click()
+    operator.button("Reset lab", exact=True).click()
+    operator.wait_until("the old nodes are gone", lambda: old_nodes.isdisjoint(operator.nodes()))
+    expect(operator.find(".scenario-bar")).to_have_count(0)
+    expect(operator.find(".node")).to_have_count(demo.node_count)
+    expect(operator.open("/lab").button("Start: Master and workers")).to_be_enabled()
+
+
+def test_exited_nodes_without_a_tombstone_can_be_started_and_dismissed(operator: Page) -> None:
+    added = operator.open().request("POST", "/api/nodes", {}).value["id"]
+    operator.wait_until("the node has joined", lambda: added in operator.nodes_in_state("alive"))
+    names = list(operator.nodes())
+    for name in names:
+        assert operator.request("POST", f"/api/nodes/{name}/stop", {}).ok
+    operator.wait_until(
+        "three tombstones remain", lambda: len(operator.nodes_in_state("dead")) == len(operator.nodes()) == 3
+    )
+    started, dismissed = set(names) - set(operator.nodes())
+    operator.open("/lab?tab=processes").button(f"Start {started}", exact=True).click()
+    operator.button(f"Dismiss {dismissed}", exact=True).click()
+    expect(operator.find(".exited-nodes li")).to_have_count(3)
+    operator.open().wait_until("the started node leads", lambda: operator.leader() == started)
+
+
+def test_failure_is_legible_on_a_small_projector(operator: Page) -> None:
+    operator.tab.set_viewport_size({"width": 1280, "height": 720})
+    leader = operator.open().wait_until("a node is the leader", operator.leader)
+    assert operator.request("POST", f"/api/nodes/{leader}/pause", {"seconds": 600}).ok
+    expect(operator.find(".node .line.fail", "session expired")).to_be_visible()
+    symbol = operator.find(".node.is-leader .symbol")
+    height = symbol.bounding_box()["height"]
+    operator.tab.keyboard.press("p")
+    operator.wait_until("the diagram grows", lambda: symbol.bounding_box()["height"] > 1.25 * height)
+
+
+def test_session_that_registers_twice_is_labeled_and_has_no_buttons_of_the_lab(operator: Page, demo: Demo) -> None:
+    with demo.zookeeper() as client:
+        for _ in range(2):
+            client.create(
+                "/service_registry/n_", b"http://localhost:8081", ephemeral=True, sequence=True, makepath=True
+            )
+        expect(operator.open("/?group=/service_registry").find(".node .line.fail")).to_have_text("2 entries")
+        expect(operator.find(".summary-actions button")).to_have_count(0)

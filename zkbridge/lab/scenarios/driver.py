@@ -17,7 +17,7 @@ from msgspec.structs import replace
 
 from zkbridge.lab.faults import EXPIRING_KINDS, MAX_FAULT_SECONDS
 from zkbridge.lab.messages.source import MessageSource
-from zkbridge.lab.records import ProcessRecord, RecordKind
+from zkbridge.lab.records import LabState, ProcessRecord, RecordKind
 from zkbridge.lab.variants import CHAIN
 from zkbridge.model.observations import Member
 from zkbridge.protocol.base import Hex, Message, Ms, Path
@@ -68,6 +68,7 @@ class ScenarioContext(msgspec.Struct, frozen=True):
         lock: Acquires the scenario lock (see `zkbridge.lab.client.BridgeLab.lock_scenarios`), and then reads the
             pending records of the process log.
         drop_connection: Drops the connection of a traced client, given its session ID.
+        initial_state: The numbers of servers and nodes with which the demo started.
     """
 
     value: Callable[[Topic, Ms], Message]
@@ -80,6 +81,7 @@ class ScenarioContext(msgspec.Struct, frozen=True):
     lock: Callable[[], IO[bytes] | None] = BytesIO
     drop_connection: Callable[[Hex], Awaitable[None]] = do_nothing
     messages: MessageSource | None = None
+    initial_state: LabState = LabState()
 
 
 class LabDriver:

@@ -3,6 +3,8 @@
 Each run writes two records to the process log. The first is written at the start, and contains the lab's initial state.
 The second is written after the reset. If the second record is missing and the scenario lock is free, the bridge that
 started the run has died. The first bridge to detect this condition resets the lab.
+
+The engine also runs "Reset lab", because that must not overlap with a scenario.
 """
 
 from __future__ import annotations
@@ -39,13 +41,15 @@ from zkbridge.lab.scenarios import (
     znode_types,
 )
 from zkbridge.lab.scenarios.driver import LabDriver, ScenarioContext, ScenarioError
-from zkbridge.lab.scenarios.restore import capture_lab_state, find_blocking_problem, reset_lab
-from zkbridge.lab.scenarios.script import Scenario, Script
+from zkbridge.lab.scenarios.restore import capture_lab_state, find_blocking_problem, reset_lab, undo_scenario
+from zkbridge.lab.scenarios.script import STANDARD_SERVERS, Scenario, Script
 from zkbridge.model.text import format_count
-from zkbridge.protocol import CLI_COMMAND, calls
+from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Message, Ms
 from zkbridge.protocol.scenarios import (
     FinishedRun,
+    LabReset,
+    ResetLab,
     RunOutcome,
     RunReference,
     RunScenario,
@@ -69,6 +73,7 @@ RECORD_SOURCE = "scenario"
 
 # Who a run's actions are attributed to. The timeline shows only the part before the comma.
 ACTOR = "the scenario, for {user}"
+RESET_ACTOR = "the reset, for {user}"
 
 NO_NETWORK_FAULTS = "Requires network faults, which need Linux (for its many loopback addresses) and Java 9 or newer."
 
@@ -115,6 +120,12 @@ class ScenarioEngine:
         self._script: Script | None = None
         self._task: asyncio.Task[None] | None = None
         self._reset_requested = asyncio.Event()
+        # Undoes the current run, once that has ended.
+        self._undo_task: asyncio.Task[list[str]] | None = None
+        self._lab_reset: LabReset | None = None
+        self._lab_reset_task: asyncio.Task[None] | None = None
+        # The driver of the current run or of the lab's reset, which needs the new records of the process log.
+        self._driver: LabDriver | None = None
         self._last_used_at: Ms = 0
         # The "scenario-started" record of another bridge's run, until the lab has been reset after that run.
         self._unfinished_record: ProcessRecord | None = None
@@ -130,10 +141,15 @@ class ScenarioEngine:
         dispatcher.register(calls.SCENARIO_RUN, self.run)
         dispatcher.register(calls.SCENARIO_STEP, self.show_step)
         dispatcher.register(calls.SCENARIO_RESET, self.reset)
+        dispatcher.register(calls.LAB_RESET, self.reset_lab)
 
     @property
     def is_running(self) -> bool:
         return self._task is not None and not self._task.done()
+
+    @property
+    def is_resetting_lab(self) -> bool:
+        return self._lab_reset is not None and self._lab_reset.state == "running"
 
     def on_activity(self) -> None:
         self._is_lab_quiet = False
@@ -144,9 +160,9 @@ class ScenarioEngine:
             self._unfinished_record = record
         elif record.kind == "scenario-ended":
             self._unfinished_record = None
-        if self._script is not None:
-            self._script.driver.records.append(record)
-            del self._script.driver.records[:-MAX_RECORDS]
+        if self._driver is not None:
+            self._driver.records.append(record)
+            del self._driver.records[:-MAX_RECORDS]
 
     def on_log_replayed(self) -> None:
         self._is_log_replayed = True
@@ -170,7 +186,7 @@ class ScenarioEngine:
                     title=scenario.title,
                     description=scenario.summary,
                     blocked_reason=self._get_blocked_reason(scenario, conditions),
-                    required_servers=_find_required_size(scenario, conditions.servers),
+                    required_servers=None if scenario.supports_size(conditions.servers) else STANDARD_SERVERS,
                     missing_nodes=max(0, scenario.min_nodes - conditions.nodes) if conditions.live else 0,
                     heading=scenario.heading,
                 )
@@ -179,16 +195,19 @@ class ScenarioEngine:
             self._publish_if_changed()
 
     def _publish_if_changed(self) -> None:
-        value = Scenarios(self._catalog, list(self._catalog), self._current_run, list(self._finished_runs))
+        value = Scenarios(
+            self._catalog, list(self._catalog), self._current_run, list(self._finished_runs), self._lab_reset
+        )
         if value != self._value:
             self._value = value
             self._publish(value)
 
     async def close(self) -> None:
         """Abort the current run. Shutdown leaves no time to reset the lab, so the next bridge to start does that."""
-        if self._task is not None:
-            self._task.cancel()
-            await asyncio.gather(self._task, return_exceptions=True)
+        for task in (self._lab_reset_task, self._task):
+            if task is not None:
+                task.cancel()
+                await asyncio.gather(task, return_exceptions=True)
 
     # Commands
 
@@ -256,6 +275,8 @@ class ScenarioEngine:
         self._reset_requested.clear()
         self._last_used_at = driver.started_at
         self._lock = lock
+        self._driver = driver
+        self._lab_reset = None
         self._script = script = Script(driver, run, self._set_current_run, scenario.questions, request.session)
         self._task = asyncio.create_task(self._run_and_reset(scenario, script, initial_state))
         self._publish_if_changed()
@@ -286,6 +307,13 @@ class ScenarioEngine:
         script = self._require_script(request.name)
         self._reset_requested.set()
         return RunReference(script.run.run)
+
+    async def reset_lab(self, request: ResetLab) -> Message:
+        """Start to return the lab to its initial state, unless that is already in progress."""
+        if not self.is_resetting_lab:
+            self._set_lab_reset(LabReset("running", "Ending the scenario"))
+            self._lab_reset_task = asyncio.create_task(self._run_lab_reset(request.actor or "an unknown user"))
+        return Message()
 
     def _require_script(self, name: str) -> Script:
         """Return the current run's script. Raise `CommandError` if there is none, or if ``name`` names another."""
@@ -326,14 +354,17 @@ class ScenarioEngine:
         self._unfinished_record = None
         self._current_run = run
         self._lock = lock
+        self._driver = driver
         message = "Zooscope stopped during the scenario and reset the lab after restarting."
         self._script = script = Script(driver, run, self._set_current_run)
-        self._task = asyncio.create_task(self._finish(script, record.before or LabState(), "failed", message))
+        self._task = asyncio.create_task(
+            self._finish(script, record.before or self._context.initial_state, "failed", message)
+        )
         self._publish_if_changed()
 
     async def _finish(self, script: Script, initial_state: LabState, state: RunOutcome, message: str) -> None:
         """Reset the lab and publish the run's final state."""
-        errors = await self._reset_lab(script, initial_state)
+        errors = await self._undo_run(script, initial_state)
         if errors:
             state = "failed"
             message = " ".join([message, "The reset was incomplete:", *errors])
@@ -358,6 +389,7 @@ class ScenarioEngine:
             )
         )
         self._script = None
+        self._driver = None
         try:
             self._context.write_record(
                 ProcessRecord(
@@ -383,13 +415,59 @@ class ScenarioEngine:
         script.conclude(failure or scenario.conclusion, has_passed=not failure)
         return failure
 
-    async def _reset_lab(self, script: Script, initial_state: LabState) -> list[str]:
+    async def _undo_run(self, script: Script, initial_state: LabState) -> list[str]:
+        """Undo a run, and return the errors. A reset of the whole lab makes that unnecessary, and so cancels it."""
         try:
             await script.audience.dismiss()
-            return await reset_lab(script.driver, initial_state)
+            if self.is_resetting_lab:
+                return []
+            task = self._undo_task = asyncio.create_task(undo_scenario(script.driver, initial_state))
+            await asyncio.gather(task, return_exceptions=True)
+            return [] if task.cancelled() else task.result()
         except Exception as error:
             logger.exception("Cannot reset the lab after a scenario")
             return [f"{type(error).__name__}. See Zooscope's log for details."]
+
+    async def _run_lab_reset(self, user: str) -> None:
+        try:
+            await self._end_run_and_reset_lab(user)
+        except ScenarioError as error:
+            reason = str(error)
+        except Exception as error:
+            logger.exception("Cannot reset the lab")
+            reason = f"{type(error).__name__}. See Zooscope's log for details."
+        else:
+            self._set_lab_reset(LabReset("done", progress=1))
+            return
+        finally:
+            self._driver = None
+        assert self._lab_reset is not None
+        message = f"The reset failed at the step “{self._lab_reset.message}”. {reason} Restart the demo."
+        self._set_lab_reset(LabReset("failed", message, self._lab_reset.progress))
+
+    async def _end_run_and_reset_lab(self, user: str) -> None:
+        self._reset_requested.set()
+        if self._undo_task is not None:
+            self._undo_task.cancel()
+        if self._task is not None:
+            await asyncio.wait([self._task])
+        lock = self._context.lock()
+        if lock is None:
+            raise ScenarioError("Another bridge of this lab is running a scenario.")
+        # The start time is 0, because this reset undoes everything since the demo started.
+        driver = self._driver = LabDriver(self._context, RESET_ACTOR.format(user=user), started_at=0)
+        with lock:
+            try:
+                await reset_lab(driver, self._set_lab_reset)
+            except ScenarioError as error:
+                # A user may have caused a new fault after the first step. Starting over heals that too.
+                logger.warning("Starting the lab's reset again: %s", error)
+                await reset_lab(driver, self._set_lab_reset)
+
+    def _set_lab_reset(self, lab_reset: LabReset) -> None:
+        self._lab_reset = lab_reset
+        self.on_activity()
+        self._publish_if_changed()
 
     def _set_current_run(self, run: ScenarioRun) -> None:
         self._current_run = run
@@ -416,13 +494,12 @@ class ScenarioEngine:
         """Return why the scenario cannot run now, or '' if it can."""
         if scenario.needs_network_faults and not conditions.has_network_faults:
             return NO_NETWORK_FAULTS
+        if self.is_resetting_lab:
+            return "The lab is being reset."
         if not conditions.servers:
             return "The state of the servers is not known yet."
         if not scenario.supports_size(conditions.servers):
-            reason = f"Requires {scenario.requirements}, but this lab has {format_count(conditions.servers, 'server')}."
-            if _find_required_size(scenario, conditions.servers) is None:
-                reason += f" Start another with: {CLI_COMMAND} demo --servers {scenario.default_size}"
-            return reason
+            return f"Requires {scenario.requirements}, but this lab has {format_count(conditions.servers, 'server')}."
         if self.is_running:
             return ""
         if self._unfinished_record is not None:
@@ -433,15 +510,6 @@ class ScenarioEngine:
             alive_text = f"{format_count(conditions.nodes, 'node')} {'is' if conditions.nodes == 1 else 'are'} alive"
             return f"Requires {scenario.requirements}, but {alive_text}. Add more nodes."
         return conditions.problem
-
-
-def _find_required_size(scenario: Scenario, servers: int) -> int | None:
-    """Return the number of servers to which the UI offers to resize the lab, so that the scenario can run.
-
-    Return None if the lab already has a suitable number, or if it would have to shrink to one server.
-    """
-    # A node knows only the servers that existed when it started. After shrinking to one, it could never fail over.
-    return None if scenario.supports_size(servers) or scenario.default_size == 1 else scenario.default_size
 
 
 class _LabConditions(msgspec.Struct, frozen=True):
@@ -462,7 +530,7 @@ class _LabConditions(msgspec.Struct, frozen=True):
 
 
 _COURSE = {
-    "Znodes and watches": (znode_types, watch_types, lost_update),
+    "Servers, znodes and watches": (single_server, znode_types, watch_types, lost_update),
     "Elections and discovery": (
         join_election,
         kill_leader,
@@ -473,9 +541,7 @@ _COURSE = {
         service_registry,
         master_worker,
     ),
-    # `single_server` would be the natural first lesson. It comes last because the user must start a separate lab for
-    # it, with `demo --servers 1`.
-    "Replication": (commit, stale_read, two_leaders, quorum, isolated_leader, single_server),
+    "Replication": (commit, stale_read, two_leaders, quorum, isolated_leader),
 }
 
 # The scenarios of the course, in teaching order. `own_client` is not part of the course, so `build_engine` adds it.

@@ -34,7 +34,7 @@ async def play(script: Script) -> None:
         change_nodes(driver.draw_nodes(), watches=[]),
     )
     script.define(
-        "A *node* is one of the lab's client processes, not a znode. The nodes are *candidates* in an *election*, "
+        "The nodes, which are processes and not znodes, are *candidates* in an *election*, "
         "which chooses one *leader* to act for the application. The candidate just ahead of a node is its "
         "*predecessor*, and the one just behind it is its *successor*."
     )

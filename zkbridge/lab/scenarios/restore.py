@@ -1,6 +1,8 @@
-"""Capture the lab's state before a scenario runs, and reset the lab to that state afterward.
+"""Reset the lab, either to its state before a scenario, or to the state in which the demo started.
 
-The reset needs only the current state and the captured state, so it also works after the bridge has restarted.
+`undo_scenario` keeps the nodes that are still running, and a user's workload. `reset_lab`, behind the button
+"Reset lab", assumes that anything may be broken, and replaces all nodes. Both need only the current state and a
+`LabState`, so they also work after the bridge has restarted.
 
 The lab has two leader elections. In the "chain", each node watches its predecessor. In the "herd", every node watches
 the leader.
@@ -9,17 +11,22 @@ the leader.
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable
 from typing import Any
+
+import msgspec
 
 from zkbridge.lab.paths import LAB_ROOT
 from zkbridge.lab.records import LabState
-from zkbridge.lab.scenarios.driver import POLL_INTERVAL_SECONDS, LabDriver, ScenarioError
+from zkbridge.lab.scenarios.driver import POLL_INTERVAL_SECONDS, CallRefusedError, LabDriver, ScenarioError
 from zkbridge.lab.scenarios.watcher import open_watcher
 from zkbridge.lab.variants import CHAIN, HERD
-from zkbridge.lab.workload.model import TASKS_PATH, WorkloadSpec, decode_json
+from zkbridge.lab.workload.model import TASKS_PATH, WORKLOAD_ROOTS, WorkloadSpec, decode_json
 from zkbridge.protocol.base import Path
+from zkbridge.protocol.editing import READ_ONLY_ACL
 from zkbridge.protocol.ensemble import SERVING_ROLES, Server
 from zkbridge.protocol.groups import Node
+from zkbridge.protocol.scenarios import LabReset
 from zkbridge.protocol.workload import StartWorkload
 
 # Scenarios create their znodes under this znode, which exists only while a scenario is running.
@@ -43,11 +50,17 @@ PROPAGATION_DELAY_SECONDS = 0.2
 # How long the reset waits each time that servers or nodes must reach an expected state.
 RESET_TIMEOUT_SECONDS = 60.0
 
+# A change of membership is refused during an election, which the polled roles show only a moment later.
+MAX_REFUSED_SERVER_CHANGES = 5
+SERVER_CHANGE_RETRY_SECONDS = 1.0
+
 
 def capture_lab_state(driver: LabDriver) -> LabState:
     existing_paths = [path for path in CREATED_PATHS if driver.children(path).exists]
+    voter_ids, observer_ids = _list_members(driver)
     return LabState(
-        servers=sorted(driver.ensemble().servers),
+        voters=len(voter_ids),
+        observers=len(observer_ids),
         nodes=len(_lab_nodes(driver, "alive")),
         herd=len(_lab_nodes(driver, "alive", group=HERD.election)),
         existing_paths=existing_paths,
@@ -66,6 +79,12 @@ def find_blocking_problem(driver: LabDriver) -> str:
     down = [server.id for server in ensemble.servers.values() if not _is_serving(server)]
     if down:
         return f"Server {' and '.join(down)} is not serving requests. Start it, or heal everything."
+    broken = [node.name for node in driver.nodes() if node.lab.deleted_znodes]
+    if broken:
+        return f"A znode of {broken[0]} was deleted, and the node does not create it again. Reset the lab."
+    blocking_znodes = driver.nodes("orphaned")
+    if blocking_znodes:
+        return f"{CHAIN.election} has a candidate that no session owns. Delete it, or reset the lab."
     unready = [node.name for node in (*driver.nodes("unresponsive", "paused", "starting"), *_joining_nodes(driver))]
     if unready:
         return f"Not ready: {', '.join(unready[:3])}. Wait for starting nodes, and resume or stop the others."
@@ -74,13 +93,13 @@ def find_blocking_problem(driver: LabDriver) -> str:
     return ""
 
 
-async def reset_lab(driver: LabDriver, initial_state: LabState) -> list[str]:
+async def undo_scenario(driver: LabDriver, initial_state: LabState) -> list[str]:
     """Undo everything that a run may have changed, and return a message for each step that failed."""
     errors: list[str] = []
     for reset_step in (
         _heal_faults,
         _restore_servers,
-        _clear_workload,
+        _clear_scenario_workload,
         _restore_nodes,
         _delete_created_znodes,
         _dismiss_dead_nodes,
@@ -90,6 +109,27 @@ async def reset_lab(driver: LabDriver, initial_state: LabState) -> list[str]:
         except ScenarioError as error:
             errors.append(str(error))
     return errors
+
+
+async def reset_lab(driver: LabDriver, report: Callable[[LabReset], None]) -> None:
+    """Return the lab to the state in which the demo started. ``report`` is called before each step.
+
+    Raises:
+        ScenarioError: The step that was reported last has failed.
+    """
+    steps = {
+        "Healing the faults": _heal_faults,
+        "Restoring the servers": _restore_servers,
+        "Clearing the workload": _clear_any_workload,
+        "Stopping the nodes": _stop_all_nodes,
+        f"Repairing {LAB_ROOT}": _repair_znodes,
+        "Starting new nodes": _restore_nodes,
+        "Dismissing the dead nodes": _dismiss_dead_nodes,
+    }
+    await _call_ignoring_refusal(driver, "ensemble.restart", action="cancel")
+    for index, (activity, step) in enumerate(steps.items()):
+        report(LabReset("running", activity, (index + 1) / (len(steps) + 1)))
+        await step(driver, driver.context.initial_state)
 
 
 async def _call_ignoring_refusal(driver: LabDriver, method: str, /, **params: Any) -> None:
@@ -126,8 +166,12 @@ def _joining_nodes(driver: LabDriver) -> list[Node]:
 
 async def _heal_faults(driver: LabDriver, initial_state: LabState) -> None:
     """Heal links, resume paused processes and start stopped servers."""
-    if driver.lab().faults:
+    if fault_ids := set(driver.lab().faults):
         await driver.call("lab.heal")
+        # A server that is still stopping is started only once it has exited.
+        await driver.wait_until(
+            "the faults have ended", lambda: fault_ids.isdisjoint(driver.lab().faults), RESET_TIMEOUT_SECONDS
+        )
 
 
 async def _restore_servers(driver: LabDriver, initial_state: LabState) -> None:
@@ -137,40 +181,78 @@ async def _restore_servers(driver: LabDriver, initial_state: LabState) -> None:
         elif "start" in server.actions:
             await _call_ignoring_refusal(driver, "server.start", id=server.id)
 
-    def are_all_serving() -> bool:
-        servers = driver.ensemble().servers
-        return set(initial_state.servers) <= servers.keys() and all(_is_serving(server) for server in servers.values())
-
     async def wait_for_servers() -> None:
         # Roles are polled, so a server that was killed a moment ago still has its old one. A new session is proof.
-        killed = {record.process_id for record in driver.find_records("fault") if record.action == "server.kill"}
         for server_id in driver.ensemble().servers:
-            if f"server-{server_id}" in killed:
+            if driver.find_records("healed", f"server-{server_id}"):
                 async with open_watcher(driver, server_id):
                     pass
-        await driver.wait_until("all servers are up", are_all_serving, RESET_TIMEOUT_SECONDS)
+        await _wait_until_all_serve(driver)
 
     try:
         await wait_for_servers()
     except ScenarioError:
         await _restart_stuck_servers(driver)
         await wait_for_servers()
-    await driver.wait_until("Zooscope reconnects", lambda: driver.status().state == "live", RESET_TIMEOUT_SECONDS)
-    for server_id in sorted(_server_ids(driver) - set(initial_state.servers), reverse=True):
-        # If the previously removed server was the leader, an election is in progress.
-        await driver.wait_until("Zooscope is connected", lambda: driver.status().state == "live", RESET_TIMEOUT_SECONDS)
-        await driver.call("server.remove", id=server_id)
-        await driver.wait_until(
-            f"server {server_id} has left the ensemble",
-            lambda server_id=server_id: server_id not in _server_ids(driver),  # type: ignore[misc]
-            RESET_TIMEOUT_SECONDS,
-        )
+    await resize_ensemble(driver, initial_state.voters, initial_state.observers)
 
 
-def _server_ids(driver: LabDriver) -> set[str]:
-    """Return the IDs of the ensemble's members and of running servers that are not members."""
-    ensemble = driver.ensemble()
-    return {*ensemble.servers, *ensemble.processes}
+async def resize_ensemble(driver: LabDriver, voters: int, observers: int = 0) -> None:
+    """Add servers, or remove the newest, until the ensemble has these numbers and all of its servers are serving.
+
+    Raises:
+        ScenarioError: A server is not serving, or the changes keep being refused.
+    """
+    refusal_count = 0
+    while True:
+        await _wait_until_all_serve(driver)
+        voter_ids, observer_ids = _list_members(driver)
+        non_member_ids = driver.ensemble().processes
+        surplus = [*voter_ids[voters:], *observer_ids[observers:], *non_member_ids]
+        try:
+            if surplus:
+                await _remove_server(driver, surplus[-1])
+            elif len(voter_ids) < voters:
+                await _add_server(driver, "participant")
+            elif len(observer_ids) < observers:
+                await _add_server(driver, "observer")
+            else:
+                return
+        except CallRefusedError:
+            refusal_count += 1
+            if refusal_count == MAX_REFUSED_SERVER_CHANGES:
+                raise
+            await asyncio.sleep(SERVER_CHANGE_RETRY_SECONDS)
+
+
+def _list_members(driver: LabDriver) -> tuple[list[str], list[str]]:
+    """Return the IDs of the voters and the IDs of the observers, oldest first."""
+    servers = sorted(driver.ensemble().servers.values(), key=lambda server: int(server.id))
+    return [server.id for server in servers if server.voter], [server.id for server in servers if not server.voter]
+
+
+async def _add_server(driver: LabDriver, role: str) -> None:
+    server_id = (await driver.call("server.add", role=role))["id"]
+    await driver.wait_until(
+        f"server {server_id} has joined", lambda: server_id in driver.ensemble().servers, RESET_TIMEOUT_SECONDS
+    )
+
+
+async def _remove_server(driver: LabDriver, server_id: str) -> None:
+    def has_left() -> bool:
+        ensemble = driver.ensemble()
+        return server_id not in {*ensemble.servers, *ensemble.processes}
+
+    await driver.call("server.remove", id=server_id)
+    await driver.wait_until(f"server {server_id} has left the ensemble", has_left, RESET_TIMEOUT_SECONDS)
+
+
+async def _wait_until_all_serve(driver: LabDriver) -> None:
+    def are_all_serving() -> bool:
+        servers = driver.ensemble().servers.values()
+        return bool(servers) and all(map(_is_serving, servers)) and driver.status().state == "live"
+
+    await driver.wait_until("all servers are up and Zooscope is connected", are_all_serving, RESET_TIMEOUT_SECONDS)
 
 
 async def _restart_stuck_servers(driver: LabDriver) -> None:
@@ -186,11 +268,50 @@ async def _restart_stuck_servers(driver: LabDriver) -> None:
             await driver.call("server.start", id=server.id)
 
 
-async def _clear_workload(driver: LabDriver, initial_state: LabState) -> None:
+async def _clear_scenario_workload(driver: LabDriver, initial_state: LabState) -> None:
     """Clear the workload if it is `SCENARIO_WORKLOAD`. A workload that a user has started is left alone."""
     spec = decode_json((await driver.read(TASKS_PATH)).data, WorkloadSpec)
     if (spec.tasks, spec.work) == (SCENARIO_WORKLOAD.tasks, SCENARIO_WORKLOAD.task_duration_ms):
         await driver.call("workload.clear")
+
+
+async def _clear_any_workload(driver: LabDriver, initial_state: LabState) -> None:
+    # This is refused if there is no workload, or if one of its roots is missing. `_repair_znodes` deletes the rest.
+    await _call_ignoring_refusal(driver, "workload.clear")
+
+
+async def _stop_all_nodes(driver: LabDriver, initial_state: LabState) -> None:
+    """Stop the nodes, and wait until their sessions have ended. The leaders go last, so that nobody is elected."""
+    deadline = driver.now + RESET_TIMEOUT_SECONDS * 1000
+    stopped: set[str] = set()
+    while driver.now < deadline:
+        in_line = [*_lab_nodes(driver, *LIVE_STATES), *_lab_nodes(driver, *LIVE_STATES, group=HERD.election)]
+        lab = driver.lab()
+        if not in_line and not lab.nodes:
+            return
+        # The list of processes also has the nodes that are in no election.
+        running = [name for name, process in lab.processes.items() if process.is_node]
+        for name in [*(node.id for node in reversed(in_line) if node.lab.pid), *running]:
+            if name not in stopped:
+                stopped.add(name)
+                await _call_ignoring_refusal(driver, "node.stop", id=name)
+        await asyncio.sleep(PROPAGATION_DELAY_SECONDS)
+    raise ScenarioError("A node is still running, or its session has not ended.")
+
+
+async def _repair_znodes(driver: LabDriver, initial_state: LabState) -> None:
+    """Leave an empty election and an empty registry. Znodes under /lab that the lab never uses are kept."""
+    for path in (*CREATED_PATHS, *WORKLOAD_ROOTS):
+        await _delete_recursively(driver, path)
+    for path in (CHAIN.election, CHAIN.registry):
+        if driver.children(path).total:
+            await _delete_recursively(driver, path)
+        if not (await driver.read(path)).exists:
+            await driver.create(path)
+    # The ACLs come last, for the reason that `zkbridge.lab.credentials.prepare_tree` gives.
+    for path in (CHAIN.election, CHAIN.registry, LAB_ROOT):
+        if (await driver.read(path)).acl != list(READ_ONLY_ACL):
+            await driver.call("znode.acl", path=path, acl=msgspec.to_builtins(READ_ONLY_ACL), aversion=-1)
 
 
 async def replace_nodes(driver: LabDriver, nodes: list[Node]) -> None:
@@ -281,7 +402,7 @@ async def _delete_created_znodes(driver: LabDriver, initial_state: LabState) -> 
 
 
 async def _dismiss_dead_nodes(driver: LabDriver, initial_state: LabState) -> None:
-    """Remove the nodes that died during the scenario from the dashboard's diagram.
+    """Remove the nodes that have exited since ``driver.started_at`` from the diagram and the Lab page.
 
     This is necessary because new herd nodes could later reuse the paths of their candidate znodes.
     """
@@ -290,9 +411,12 @@ async def _dismiss_dead_nodes(driver: LabDriver, initial_state: LabState) -> Non
         await driver.wait_until(
             description, lambda: not _lab_nodes(driver, *LIVE_STATES, group=HERD.election), RESET_TIMEOUT_SECONDS
         )
-    for node in (*_lab_nodes(driver, "dead"), *_lab_nodes(driver, "dead", group=HERD.election)):
-        if node.since >= driver.started_at and "dismiss" in node.lab.actions:
-            await _call_ignoring_refusal(driver, "node.dismiss", id=node.id)
+    # The topic lists only the latest exits, so dismissing those can uncover more.
+    tried: set[str] = set()
+    while names := {name for name, node in driver.lab().ended.items() if node.at >= driver.started_at} - tried:
+        tried |= names
+        for name in names:
+            await _call_ignoring_refusal(driver, "node.dismiss", id=name)
 
 
 async def _delete_recursively(driver: LabDriver, path: Path) -> None:

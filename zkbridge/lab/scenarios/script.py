@@ -20,6 +20,9 @@ from zkbridge.model.text import format_count, format_list
 from zkbridge.protocol.base import CommandError, Hex
 from zkbridge.protocol.scenarios import Picture, ScenarioCheck, ScenarioQuestion, ScenarioRun, Step
 
+# Every scenario can run on an ensemble of this size.
+STANDARD_SERVERS = 3
+
 
 class Question(msgspec.Struct, frozen=True):
     """A multiple-choice question, asked before the step that reveals its answer.
@@ -235,17 +238,10 @@ class Scenario(msgspec.Struct, frozen=True):
         """The required servers and nodes, as text."""
         nodes = f"at least {format_count(self.min_nodes, 'node')}" if self.min_nodes else ""
         servers = ""
-        if self.sizes == (1,):
-            servers = "one server"
-        elif self.sizes:
+        if self.sizes:
             servers = format_list([str(size) for size in self.sizes], "or") + " servers"
         return " and ".join(filter(None, (servers, nodes))) or "any number of servers"
 
     def supports_size(self, servers: int) -> bool:
         """Return whether the scenario can run with this many servers. Return True for 0, which means unknown."""
         return not servers or not self.sizes or servers in self.sizes
-
-    @property
-    def default_size(self) -> int:
-        """The ensemble size of a lab that is started for this scenario."""
-        return 3 if not self.sizes or 3 in self.sizes else self.sizes[0]

@@ -1,100 +1,174 @@
-"""A scenario that shows that a single server is a single point of failure."""
+"""Scenario: one server is a single point of failure, and one of three is not.
+
+This is the first scenario, so its pictures leave out the nodes' election, which the course has not explained yet.
+"""
 
 from __future__ import annotations
 
-from zkbridge.lab.records import RecordKind
-from zkbridge.lab.scenarios.clients import LOST, LOST_DEFINITION, OK, Client, open_client
+from msgspec.structs import replace
+
+from zkbridge.lab.scenarios.clients import LOST, OK, open_client
 from zkbridge.lab.scenarios.driver import LabDriver
-from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS, SHORT_TIMEOUT_SECONDS, get_candidates
-from zkbridge.lab.scenarios.restore import SCENARIO_ROOT
-from zkbridge.lab.scenarios.script import Question, Scenario, Script
-from zkbridge.model.text import format_duration
-from zkbridge.protocol.base import Ms
+from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS, SHORT_TIMEOUT_SECONDS
+from zkbridge.lab.scenarios.restore import SCENARIO_ROOT, resize_ensemble
+from zkbridge.lab.scenarios.script import Question, Scenario, Script, change_nodes
+from zkbridge.protocol.base import Hex
+from zkbridge.protocol.ensemble import SERVING_ROLES
+from zkbridge.protocol.groups import Node
+from zkbridge.protocol.scenarios import Picture
+
+GROWN_SIZE = 3
+
+NOTHING_WORKS = "They can neither read nor write"
+NODES_MOVE = "They move to other servers, and keep their sessions"
 
 
 async def play(script: Script) -> None:
-    (server,) = script.driver.ensemble().servers
-    async with open_client(script.driver, server) as client:
-        await _kill_and_restart(script, server, client)
-
-
-async def _kill_and_restart(script: Script, server: str, client: Client) -> None:
     driver = script.driver
-    before = get_candidates(driver, minimum=2)
-    node_ids = {node.id for node in before.nodes}
     await driver.create(SCENARIO_ROOT)
-    script.show(
-        f"All {len(before.nodes)} nodes are connected to server {server}, the only one.",
-        driver.draw_nodes(with_servers=True),
+    script.report("Reducing ZooKeeper to one server")
+    await resize_ensemble(driver, voters=1)
+    (server,) = driver.ensemble().servers
+    await _kill_only_server(script, server)
+    await _kill_one_of_three(script, server)
+
+
+async def _kill_only_server(script: Script, server: str) -> None:
+    driver = script.driver
+    sessions = await _wait_until_connected(driver, {server})
+    script.show(f"{len(sessions)} nodes are connected to server {server}, the only one.", _draw(driver))
+    script.define(
+        "A *server* is a ZooKeeper process, which stores data. A *node* is a process of an application, and a *client* "
+        "of a server. Its *session* is how ZooKeeper knows it, and can outlast a connection. The ring stands for it."
     )
-    script.ask(nodes=len(before.nodes))
+    script.ask(server=server)
     await script.proceed(f"Killing server {server}")
-    await driver.call("server.kill", id=server, force=True)
-    exit_records = await driver.wait_until(
-        "the server process exits", lambda: driver.find_records("exited", f"server-{server}"), SHORT_TIMEOUT_SECONDS
-    )
-    exited = exit_records[-1]
-    await driver.wait_until(
-        "all nodes report that they are suspended",
-        lambda: _find_processes_that_logged(driver, "suspended") >= node_ids,
-        EXPIRY_TIMEOUT_SECONDS,
-    )
-    await driver.wait_until("all servers are down", lambda: driver.ensemble().quorum.up == 0, EXPIRY_TIMEOUT_SECONDS)
-    response = await client.set("first")
-    script.show(
-        f"With the only server down, all nodes lose their connections, and a write gets {response}.",
-        driver.draw_nodes(with_servers=True),
-    )
-    script.define(LOST_DEFINITION)
-    script.check("Suspended nodes", len(before.nodes), len(_find_processes_that_logged(driver, "suspended")))
-    script.check("Write during the outage", LOST, response)
-    script.check("Servers up", 0, driver.ensemble().quorum.up)
-    script.check("Elections", 0, len(driver.find_records("elected")))
-    script.report(f"Restarting server {server}")
-    restarted_at = driver.now
+    async with open_client(driver, server) as client:
+        await _kill(driver, server)
+        await driver.wait_until(
+            "all nodes lose their connections",
+            lambda: all(node.lab.connection == "suspended" for node in _list_nodes(driver)),
+            EXPIRY_TIMEOUT_SECONDS,
+        )
+        responses = [await client.get(), await client.set("first")]
+    script.show(f"Server {server} is dead. Every node loses its connection, and has nowhere to go.", _draw(driver))
+    script.check("Read during the outage", LOST, responses[0])
+    script.check("Write during the outage", LOST, responses[1], answer=NOTHING_WORKS)
+
+    await script.proceed(f"Starting server {server}")
     await driver.call("server.start", id=server)
-    await driver.wait_until("Zooscope reconnects", lambda: driver.status().state == "live", EXPIRY_TIMEOUT_SECONDS * 2)
-    await driver.wait_until(
-        "all nodes reconnect",
-        lambda: _find_processes_that_logged(driver, "connected", since=exited.at) >= node_ids,
-        EXPIRY_TIMEOUT_SECONDS,
-    )
-    downtime = format_duration(driver.now - restarted_at)
-    await driver.wait_for_roles()
-    await client.catch_up()
-    response = await client.set("second")
-    sessions = {node.id: node.session for node in before.nodes}
-    survivors = [node for node in driver.nodes("alive") if sessions.get(node.id) == node.session]
+    survivors = sessions & await _wait_until_connected(driver, {server})
+    response = await _write(driver, server)
     script.show(
-        f"{downtime} after the restart, {len(survivors)} of {len(sessions)} nodes are back with the same session.",
-        driver.draw_nodes(with_servers=True),
+        f"Server {server} starts again, and reads the data and the sessions from its disk. All {len(sessions)} nodes "
+        "are back with the same session.",
+        _draw(driver),
     )
     script.check("Write after the restart", OK, response)
     # The sessions survive because a restarted server resets the timeout of every session that it recovers from disk.
-    script.check("Sessions that survived the outage", len(before.nodes), len(survivors), answer=len(survivors))
-    script.check("Leader", before.leader.name, driver.diagram().leader)
+    script.check("Sessions that survived the outage", len(sessions), len(survivors))
 
 
-def _find_processes_that_logged(driver: LabDriver, kind: RecordKind, since: Ms = 0.0) -> set[str]:
-    """Return the IDs of the processes that have written a record of this kind."""
-    return {record.process_id for record in driver.find_records(kind, since=since)}
+async def _kill_one_of_three(script: Script, server: str) -> None:
+    driver = script.driver
+    await script.proceed("Adding two servers")
+    grown_since = driver.now
+    await resize_ensemble(driver, voters=GROWN_SIZE)
+
+    def knows_all_servers(node: Node) -> bool:
+        records = driver.find_records("servers-learned", node.id, since=grown_since)
+        return bool(records) and records[-1].count == GROWN_SIZE
+
+    await driver.wait_until(
+        "the nodes know the new servers",
+        lambda: all(map(knows_all_servers, _list_nodes(driver))),
+        SHORT_TIMEOUT_SECONDS,
+    )
+    first, second = sorted(driver.ensemble().servers.keys() - {server}, key=int)
+    sessions = await _wait_until_connected(driver, {server, first, second})
+    script.show(f"Servers {first} and {second} join and copy the data. The nodes learn their addresses.", _draw(driver))
+    script.define(
+        "Together, the servers are the *ensemble*. One is its *quorum leader*, and the others are *followers*."
+    )
+    script.ask(server=server)
+    await script.proceed(f"Killing server {server}")
+    await _kill(driver, server)
+    survivors = sessions & await _wait_until_connected(driver, {first, second})
+    response = await _write(driver, first)
+    script.show(
+        f"Server {server} is dead again, but all {len(sessions)} nodes have reconnected, and a write succeeds.",
+        _draw(driver),
+    )
+    script.check("Write with 1 of 3 servers down", OK, response)
+    script.check("Sessions that survived the failover", len(sessions), len(survivors), answer=NODES_MOVE)
+
+
+def _list_nodes(driver: LabDriver) -> list[Node]:
+    return [node for node in driver.nodes() if node.lab.pid]
+
+
+async def _kill(driver: LabDriver, server: str) -> None:
+    """Kill a server, and wait until a picture would show that."""
+    await driver.call("server.kill", id=server, force=True)
+    await driver.wait_until(
+        f"server {server} is down",
+        lambda: any(
+            (member.id, member.role, member.process) == (server, "down", "killed")
+            for member in driver.ensemble().servers.values()
+        ),
+        EXPIRY_TIMEOUT_SECONDS,
+    )
+
+
+async def _wait_until_connected(driver: LabDriver, servers: set[str]) -> set[Hex]:
+    """Wait until ``servers`` are serving and every node is connected to one of them. Return the nodes' sessions."""
+
+    def are_all_connected() -> bool:
+        serving = {server.id for server in driver.ensemble().servers.values() if server.role in SERVING_ROLES}
+        if serving != servers or driver.status().state != "live" or driver.diagram().leaderless:
+            return False
+        return all(
+            node.state == "alive" and node.lab.connection == "connected" and node.server in servers
+            for node in _list_nodes(driver)
+        )
+
+    await driver.wait_until("all nodes are connected", are_all_connected, 2 * EXPIRY_TIMEOUT_SECONDS)
+    return {node.session for node in _list_nodes(driver)}
+
+
+async def _write(driver: LabDriver, server: str) -> str:
+    async with open_client(driver, server) as client:
+        return await client.set("written")
+
+
+def _draw(driver: LabDriver) -> Picture:
+    picture = change_nodes(
+        driver.draw_nodes(with_servers=True), znode="", sequence_number=None, position=None, is_leader=False, watches=[]
+    )
+    assert picture.diagram is not None
+    return replace(picture, diagram=replace(picture.diagram, group="", leader="", successor=""))
 
 
 SCENARIO = Scenario(
     "single-point",
-    "A single server",
-    "The only server is killed and restarted. What happens to the clients, their sessions and the data?",
+    "One server, then three",
+    "The same server is killed twice: when it is alone, and when it is one of three. What happens to its clients?",
     play,
     questions=(
         Question(
-            "How many of the {nodes} sessions survive?",
-            ("0", "1", "{nodes}"),
-            "Sessions are stored on disk, and each one gets a full timeout to reconnect after the restart.",
-            introduction="The only server will be killed and restarted a few seconds later.",
+            "What can the nodes do while the only server is down?",
+            (NOTHING_WORKS, "They can read, but not write", "One of them takes over as the server"),
+            "Only servers hold the data, so every read and write needs one.",
+            introduction="Server {server} will be killed.",
+        ),
+        Question(
+            "What happens to the nodes when their server is one of three, and dies?",
+            (NODES_MOVE, "They move to other servers, but need new sessions", "They wait until it is back"),
+            "Every server has the data and the sessions. Two of three are a majority, or quorum, so they carry on.",
+            introduction="Server {server} will be killed again.",
         ),
     ),
-    conclusion="One server is a single point of failure: while it is down, no client can read or write. Data and "
-    "sessions are on disk, so they survive a restart.",
-    sizes=(1,),
+    conclusion="One server is a single point of failure: while it is down, no client can read or write. An ensemble of "
+    "three survives the loss of any one server, provided that its clients know the others.",
     min_nodes=2,
 )

@@ -30,8 +30,8 @@ async def play(script: Script) -> None:
         znodes = [await _create(client, "config", "persistent"), await _create(client, "worker", "ephemeral")]
         script.show("A client creates a persistent znode and an ephemeral one.", Picture(driver.now, znodes=znodes))
         script.define(
-            "A *znode* is a record in ZooKeeper's tree, with a path and data. A client opens a *session* when it first "
-            "connects. An *ephemeral* znode has that client as its owner, and a *persistent* one has no owner."
+            "A *znode* is a record in ZooKeeper's tree, with a path and data. "
+            "An *ephemeral* znode is owned by the session that created it, and a *persistent* one has no owner."
         )
         script.ask()
 

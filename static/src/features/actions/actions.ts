@@ -5,7 +5,7 @@ import { overviewHooks } from "../../live/overview";
 import type { Problem } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
-import { renderActionButton } from "./action_button";
+import { NO_TARGET, renderActionButton } from "./action_button";
 
 type ActionImpact = "reversible" | "destructive";
 
@@ -65,6 +65,10 @@ const SCENARIO_ACTIONS: readonly Action[] = [
 export const ADD_NODE = defineAction("node.add", "Add node", "i-plus");
 export const ADD_SERVER = defineAction("server.add", "Add server", "i-plus");
 export const HEAL_ALL = defineAction("lab.heal", "Heal everything", "i-heal");
+export const RESET_LAB = {
+  ...defineAction("lab.reset", "Reset lab", "i-undo", "destructive"),
+  permission: "scenario.run",
+};
 export const ROLLING_RESTART: Action = {
   ...defineAction("ensemble.restart", "Rolling restart", "i-wipe"),
   needsConfirmation: true,
@@ -74,6 +78,7 @@ const ALL_ACTIONS = [
   ADD_NODE,
   ADD_SERVER,
   HEAL_ALL,
+  RESET_LAB,
   ROLLING_RESTART,
   ...NODE_ACTIONS,
   ...SERVER_ACTIONS,
@@ -121,6 +126,16 @@ export function renderActionList(
         html`${icon(action.icon)}${action.label}${action.needsConfirmation ? "…" : nothing}`,
       ),
     );
+}
+
+/** Renders the button that returns the lab to the state in which the demo started. */
+export function renderResetLabButton(view: ViewState): TemplateResult | typeof nothing {
+  if (!view.permissions.has(RESET_LAB.permission)) return nothing;
+  return renderActionButton(
+    view,
+    { method: RESET_LAB.method, id: NO_TARGET, className: "btn-line reset-lab" },
+    html`${icon(RESET_LAB.icon)}${RESET_LAB.label}…`,
+  );
 }
 
 /** Renders the button that starts the recovery from a data loss, if that is the given problem. */

@@ -9,6 +9,8 @@ export {
   NODE_ACTIONS,
   renderRecoverButton,
   renderActionList,
+  renderResetLabButton,
+  RESET_LAB,
   ROLLING_RESTART,
   SERVER_ACTIONS,
 } from "./actions";

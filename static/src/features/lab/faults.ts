@@ -18,7 +18,7 @@ import { icon } from "../../ui/icons";
 import { styles } from "../../ui/styles_directive";
 import { HEAL_ALL, type LabAction, NO_TARGET, renderActionButton } from "../actions";
 import { ALL_SERVERS, formatEndpoint, formatPeer, getLinkId, stripServerPrefix } from "./links";
-import { getActiveRun } from "./scenario_run";
+import { isLabBusy } from "./scenario_run";
 import "./faults.css";
 
 /**
@@ -168,9 +168,9 @@ export class FaultBanner extends AppComponent {
   };
 }
 
-/** Renders the banner if there are faults, except during a scripted scenario, which heals its own faults. */
+/** Renders the banner if there are faults, except during a scenario or a reset, which heals them. */
 export function renderFaultBanner(view: ViewState): TemplateResult | typeof nothing {
-  if (!getFaults(view.lab).length || getActiveRun(view)) return nothing;
+  if (!getFaults(view.lab).length || isLabBusy(view)) return nothing;
   return html`<zs-fault-banner></zs-fault-banner>`;
 }
 

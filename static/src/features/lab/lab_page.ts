@@ -13,7 +13,15 @@ import { QueryParam } from "../../ui/query_param";
 import { styles } from "../../ui/styles_directive";
 import { type Column, renderTable } from "../../ui/table";
 import { TopicController } from "../../ui/topic_controller";
-import { type Action, ADD_NODE, findAction, type LabAction, NO_TARGET, renderActionButton } from "../actions";
+import {
+  type Action,
+  ADD_NODE,
+  findAction,
+  type LabAction,
+  NO_TARGET,
+  renderActionButton,
+  renderResetLabButton,
+} from "../actions";
 import "../messages";
 import "../tracing";
 import { renderFaultList, renderHealAllButton } from "./faults";
@@ -62,7 +70,7 @@ export class LabPage extends AppComponent {
       <div class="lab-header">
         <h1 class="title">Lab</h1>
         <div class="segments" role="group" aria-label="View">${tabs}</div>
-        ${renderHealAllButton(this.view)}
+        <div class="lab-recovery">${renderHealAllButton(this.view)}${renderResetLabButton(this.view)}</div>
       </div>
       ${this.renderCurrentTab()}
     </div>`;

@@ -7,8 +7,8 @@ import { sortServers } from "../../format/servers";
 import type { FinishedRun, Scenario } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
 import { icon } from "../../ui/icons";
-import { renderActionButton } from "../actions";
-import { CLIENT_TEST, getActiveRun, getScenarios } from "./scenario_run";
+import { renderActionButton, renderResetLabButton } from "../actions";
+import { CLIENT_TEST, getActiveRun, getScenarios, isLabBusy } from "./scenario_run";
 import "./scenario_list.css";
 
 /** Lists the scenarios in teaching order. Each has a button that starts it, or that gives the lab what it lacks. */
@@ -21,8 +21,11 @@ export class ScenarioList extends AppComponent {
     if (!scenarios?.order.length) return nothing;
     const { order, available, past = [] } = scenarios;
     const course = order.filter((name) => name !== CLIENT_TEST).map((name) => available[name]!);
-    // The first scenario has no requirements of its own, so whatever blocks it blocks all of them.
-    const labProblem = getActiveRun(this.view) ? "" : (course[0]?.blocked_reason ?? "");
+    // The test of a client has no requirements of its own, so whatever blocks it blocks all scenarios.
+    const labProblem = isLabBusy(this.view) ? "" : (available[CLIENT_TEST]?.blocked_reason ?? "");
+    const notice = html`<p class="scenario-notice" role="status">
+      <span>${escapeInvisible(labProblem)}</span>${renderResetLabButton(this.view)}
+    </p>`;
     const findLastRun = ({ name }: Scenario) => past.find((run) => run.name === name);
     const parts = [...new Set(course.map(({ heading }) => heading))].map((heading) => {
       const entries = course.filter((scenario) => scenario.heading === heading);
@@ -38,7 +41,7 @@ export class ScenarioList extends AppComponent {
         ZooKeeper keeps a tree of small records, called <dfn>znodes</dfn>, on a group of servers. Each scenario is a
         real experiment that you step through like slides. They build on each other.
       </p>
-      ${labProblem ? html`<p class="scenario-notice" role="status">${escapeInvisible(labProblem)}</p>` : nothing}
+      ${labProblem ? notice : nothing}
       <div class="scenario-course">${parts}</div>
     </section>`;
   }
@@ -46,10 +49,10 @@ export class ScenarioList extends AppComponent {
   private renderEntry(scenario: Scenario, lastRun: FinishedRun | undefined, labProblem: string): TemplateResult {
     const activeRun = getActiveRun(this.view);
     // What a run does to the lab is temporary, so it is no reason to repair anything.
-    const blockedReason = activeRun || scenario.blocked_reason === labProblem ? "" : scenario.blocked_reason;
+    const blockedReason = isLabBusy(this.view) || scenario.blocked_reason === labProblem ? "" : scenario.blocked_reason;
     const completed = html`<span class="scenario-last">completed</span>`;
     const failure = html`<p class="scenario-failure">
-      The last run failed. ${escapeInvisible(lastRun?.message ?? "")}
+      The last run failed. ${escapeInvisible(lastRun?.message ?? "")} If it fails again, click “Reset lab”.
     </p>`;
     return html`<li data-running=${activeRun?.name === scenario.name}>
       <div>
@@ -65,7 +68,7 @@ export class ScenarioList extends AppComponent {
   private renderStartButton({ name, title, blocked_reason: blockedReason }: Scenario): unknown {
     const { view } = this;
     if (!view.permissions.has("scenario.run")) return nothing;
-    const disabled = Boolean(blockedReason || getActiveRun(view) || this.isResizing);
+    const disabled = Boolean(blockedReason || isLabBusy(view) || this.isResizing);
     return renderActionButton(
       view,
       { method: "scenario.run", id: name, className: "btn-quiet", ariaLabel: `Start: ${title}`, disabled },

@@ -7,6 +7,7 @@ import { AppComponent } from "../../ui/app_component";
 import { Draft } from "../../ui/draft";
 import { icon } from "../../ui/icons";
 import { styles } from "../../ui/styles_directive";
+import { renderResetLabButton } from "../actions";
 import { countVotes } from "../classroom";
 import { renderPicture } from "./scenario_picture";
 import { CLIENT_TEST, getShownRun, getStepCommand, isLastStep } from "./scenario_run";
@@ -50,9 +51,10 @@ export class ScenarioPlayer extends AppComponent {
     };
     const exit = html`<button class="btn-line" @click=${() => this.exit(run)}>${icon("i-x")}Exit</button>`;
     const retry = html`<button class="btn-line" @click=${() => this.retry(run)}>${icon("i-undo")}Try again</button>`;
-    const canRetry = run.step?.kind === "failure" && run.name !== CLIENT_TEST;
+    const hasFailed = run.step?.kind === "failure";
     return html`<div class="player-controls">
-      ${isLast ? nothing : exit} ${canRetry ? retry : nothing}
+      ${isLast ? nothing : exit} ${hasFailed ? renderResetLabButton(this.view) : nothing}
+      ${hasFailed && run.name !== CLIENT_TEST ? retry : nothing}
       <button class="btn-line" aria-disabled=${!getStepCommand(this.view, -1)} @click=${() => this.move(-1)}>
         ${icon("i-left")}Back
       </button>

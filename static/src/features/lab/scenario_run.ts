@@ -19,6 +19,11 @@ export function getActiveRun(view: ViewState): ScenarioRun | null {
   return run?.state === "running" || run?.state === "resetting" ? run : null;
 }
 
+/** Returns whether a scenario or "Reset lab" is changing the lab. */
+export function isLabBusy(view: ViewState): boolean {
+  return getActiveRun(view) !== null || getScenarios(view)?.reset?.state === "running";
+}
+
 /** Returns the run that takes the place of the overview on the current page. */
 export function getShownRun(view: ViewState): ScenarioRun | null {
   const run = getActiveRun(view);
@@ -34,4 +39,10 @@ export function getStepCommand(view: ViewState, direction: -1 | 1): Command | nu
   const number = run.step.number + direction;
   if (number < 1 || (direction > 0 && (run.activity || isLastStep(run.step)))) return null;
   return { type: "run-action", method: "scenario.step", id: run.name, body: { number } };
+}
+
+/** Returns the command for a key. A presenter's remote sends one of these pairs of keys, depending on the model. */
+export function getStepCommandForKey(key: string, view: ViewState): Command | null {
+  if (["ArrowLeft", "ArrowUp", "PageUp"].includes(key)) return getStepCommand(view, -1);
+  return ["ArrowRight", "ArrowDown", "PageDown", " "].includes(key) ? getStepCommand(view, 1) : null;
 }

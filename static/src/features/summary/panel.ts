@@ -12,7 +12,7 @@ import { BREAKPOINTS } from "../../ui/breakpoints";
 import { ClockController } from "../../ui/clock";
 import { icon } from "../../ui/icons";
 import { onPlainClick, renderLink } from "../../ui/links";
-import { ADD_NODE, renderDismissButton, renderKillLeaderButton } from "../actions";
+import { ADD_NODE, renderDismissButton, renderKillLeaderButton, renderResetLabButton } from "../actions";
 import { getNextEntryId, getSummaryPosition, type SummaryPosition } from "./entries";
 import { getSentenceLength, renderSentence } from "./sentence";
 import "./panel.css";
@@ -80,6 +80,8 @@ export function renderSummary(view: ViewState, links: unknown = nothing): Templa
   const header = position
     ? [renderTime(view, position), renderNavigation(view, position)]
     : html`<b>${view.status ? "So far" : "…"}</b>`;
+  // A node does not create a deleted znode again, so killing the leader would no longer show a proper failover.
+  const needsReset = Object.values(view.diagram?.nodes ?? {}).some(({ lab }) => lab?.deleted_znodes?.length);
   return html`<div class="summary">
     <div class="summary-text">
       <div class="summary-header">${header}${links}</div>
@@ -88,7 +90,7 @@ export function renderSummary(view: ViewState, links: unknown = nothing): Templa
       </p>
     </div>
     <div class="summary-actions">
-      ${renderKillLeaderButton(view)}${renderAddNodeButton(view)}${renderDismissButton(view)}
+      ${needsReset ? renderResetLabButton(view) : renderKillLeaderButton(view)}${renderAddNodeButton(view)}${renderDismissButton(view)}
     </div>
   </div>`;
 }

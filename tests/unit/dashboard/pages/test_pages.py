@@ -462,6 +462,7 @@ async def test_openapi_document_lists_all_paths(anonymous: Browser) -> None:
         "/api/scenarios/{name}/reset",
         *(f"/api/links/{action}" for action in LINK_ACTIONS),
         "/api/lab/heal",
+        "/api/lab/reset",
         "/api/lab/messages",
         "/api/ensemble/accept",
         "/api/ensemble/preview",

@@ -52,8 +52,8 @@ from zkbridge.zookeeper.srvr import query_mode
 
 pytestmark = pytest.mark.ensemble
 
-SERVERS = 3
-SHARED_LAB_SCENARIOS = [scenario.name for scenario in SCENARIOS if not scenario.sizes or SERVERS in scenario.sizes]
+# The first scenario replaces servers, so test_membership.py gives it its own demo.
+SHARED_LAB_SCENARIOS = [scenario.name for scenario in SCENARIOS[1:]]
 
 # By default, `test_scenario_passes_and_resets_the_lab` runs for this scenario only. "kinds" is also covered through a
 # command line test and "kill-leader" through a browser test.
@@ -245,21 +245,6 @@ async def test_scenario_passes_and_resets_the_lab(
     assert await asyncio.to_thread(capture_state, demo) == before
     topic = await scenario_client.wait_for_topic()
     assert (topic.past[0].run, topic.past[0].state) == (final_run.run, "passed")
-
-
-@pytest.mark.thorough
-async def test_single_server_scenario_passes(tmp_path: Path) -> None:
-    """This is the only scenario that cannot run on the shared lab."""
-    (name,) = {scenario.name for scenario in SCENARIOS} - set(SHARED_LAB_SCENARIOS)
-    single = Command(tmp_path, "demo", ZOOSCOPE_SERVERS="1", ZOOSCOPE_NODES="5")
-    try:
-        single.wait_until_ready()
-        async with open_scenario_client(single) as scenario_client:
-            admin = SignedInUser(single.link("Admin"))
-            final_run = await run_and_verify_playback(admin, scenario_client, name, lambda run: None)
-    finally:
-        single.destroy()
-    assert final_run.state == "passed", final_run
 
 
 @pytest.mark.thorough
@@ -470,18 +455,17 @@ def test_ctrl_c_cancels_the_cli_run(demo: Command) -> None:
 
 @pytest.mark.thorough
 def test_cli_starts_and_removes_a_temporary_lab(tmp_path: Path) -> None:
-    """The scenario needs a lab with a single server."""
     single = Command(tmp_path, "scenario", "single-point")
     try:
-        single.process.wait(TIMEOUT_SECONDS)
+        single.process.wait(3 * TIMEOUT_SECONDS)
     finally:
         single.destroy()
     single._reader.join()
     assert single.process.returncode == 0, single.output
-    assert "1 server and 5 nodes" in single.output
+    assert "3 servers and 5 nodes" in single.output
     assert "PASSED" in single.output
     assert "Write during the outage: ConnectionLoss" in single.output
-    assert "5 of 5 nodes" in single.output
+    assert "Sessions that survived the failover: 5" in single.output
     assert "Write after the restart: ok" in single.output
     assert list(single.home.glob("scenario-*")) == []
 

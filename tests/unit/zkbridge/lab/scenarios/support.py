@@ -13,7 +13,7 @@ from tests.support.polling import until
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.lab.classroom.poll import Poll
 from zkbridge.lab.node_names import get_node_name
-from zkbridge.lab.records import ProcessRecord
+from zkbridge.lab.records import LabState, ProcessRecord
 from zkbridge.lab.scenarios.driver import ScenarioContext
 from zkbridge.lab.scenarios.engine import ScenarioEngine
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
@@ -133,6 +133,12 @@ class FakeLab:
             self.down.add(target_id)
         elif call.method == "server.start":
             self.down.discard(target_id)
+        elif call.method == "lab.heal":
+            self.faults.clear()
+        elif call.method == "server.add":
+            server_id = str(max(map(int, self.servers)) + 1)
+            self.servers.add(server_id)
+            return Result(call.id, value={"id": server_id})
         elif call.method == "server.remove":
             self.servers.discard(target_id)
             self.non_members.discard(target_id)
@@ -176,6 +182,7 @@ class EngineHarness:
             tick_ms=1_000,
             write_record=self.write,
             lock=lock,
+            initial_state=LabState(voters=3, nodes=3),
         )
         scenario = Scenario("one", "One", "It shows one thing.", body, questions, min_nodes=2)
         self.engine = ScenarioEngine([scenario], context, self.published.append, **engine_options)

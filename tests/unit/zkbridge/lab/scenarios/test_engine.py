@@ -16,6 +16,7 @@ from tests.support.results import numbers_in
 from tests.unit.zkbridge.lab.scenarios.support import EngineHarness, FakeLab, abandon, break_lab, wait_forever
 from zkbridge.lab.faults import EXPIRING_KINDS
 from zkbridge.lab.records import LabState, ProcessRecord
+from zkbridge.lab.scenarios import own_client
 from zkbridge.lab.scenarios.driver import CallRefusedError, LabDriver, ScenarioContext, ScenarioError
 from zkbridge.lab.scenarios.engine import (
     ABANDONED_AFTER_MS,
@@ -27,7 +28,7 @@ from zkbridge.lab.scenarios.script import Script
 from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.lab import Fault
-from zkbridge.protocol.scenarios import ScenarioTarget
+from zkbridge.protocol.scenarios import LabReset, ResetLab, ScenarioTarget
 
 pytestmark = pytest.mark.usefixtures("virtual_time")
 
@@ -292,7 +293,7 @@ async def test_run_records_initial_state_and_completion() -> None:
         "ann",
         run.run,
     )
-    assert start_record.before == LabState(["1", "2", "3"], 3, 2, ["/lab/election_herd", "/lab/service_registry_herd"])
+    assert start_record.before == LabState(3, 0, 3, 2, ["/lab/election_herd", "/lab/service_registry_herd"])
     assert (end_record.kind, end_record.action, end_record.run) == ("scenario-ended", "one", run.run)
     assert harness.engine._unfinished_record is None
 
@@ -462,12 +463,10 @@ def test_text_of_each_question_is_self_contained() -> None:
             assert not re.search(r"\b(will|now|then|its|them|after that)\b", question.text), question.text
 
 
-def test_first_scenario_runs_in_any_lab() -> None:
+def test_client_test_runs_in_any_lab() -> None:
     """The list of scenarios relies on this, to tell the lab's problems from a scenario's requirements."""
-    first = SCENARIOS[0]
-    assert not (first.sizes)
-    assert not (first.min_nodes)
-    assert not (first.needs_network_faults)
+    scenario = own_client.SCENARIO
+    assert (scenario.sizes, scenario.min_nodes, scenario.needs_network_faults) == ((), 0, False)
 
 
 def test_lesson_and_guide_follow_the_course_order() -> None:
@@ -483,3 +482,41 @@ async def test_start_waits_for_a_server_that_is_just_joining() -> None:
     harness.lab.down = {"3"}
     asyncio.get_running_loop().call_later(2, harness.lab.down.clear)
     assert (await harness.run_to_end()).state == "passed"
+
+
+async def reset_whole_lab(harness: EngineHarness) -> LabReset:
+    await harness.engine.reset_lab(ResetLab("ann"))
+    await harness.engine.reset_lab(ResetLab("bob"))
+    await until(lambda: not harness.engine.is_resetting_lab)
+    assert harness.published[-1].reset is not None
+    return harness.published[-1].reset
+
+
+async def test_lab_reset_ends_the_scenario_and_restores_the_initial_numbers_once() -> None:
+    harness = EngineHarness(wait_forever, FakeLab(servers=5, nodes=6))
+    await harness.run()
+    await until(lambda: harness.lab.nodes == 5)
+    assert (await reset_whole_lab(harness)).state == "done"
+    assert (harness.current.state, harness.lab.servers, harness.lab.down) == ("canceled", {"1", "2", "3"}, set())
+    assert harness.lab.calls.count("node.add") == harness.lab.nodes == 3
+
+
+async def test_lab_reset_takes_over_from_a_scenario_that_cannot_be_undone() -> None:
+    harness = EngineHarness(wait_forever)
+    harness.lab.refused_method = "server.start"
+    await harness.run()
+    await until(lambda: harness.lab.down)
+    await harness.engine.reset(ScenarioTarget())
+    await until(lambda: "server.start 2" in harness.lab.calls)
+    harness.lab.refused_method = ""
+    assert (await reset_whole_lab(harness)).state == "done"
+    assert harness.current.state == "canceled"
+
+
+async def test_failed_lab_reset_names_its_step_and_keeps_the_nodes() -> None:
+    harness = EngineHarness(break_lab, FakeLab(servers=2))
+    harness.lab.refused_method = "server.add"
+    reset = await reset_whole_lab(harness)
+    assert reset.state == "failed"
+    assert "Restoring the servers" in reset.message
+    assert not any(call.startswith("node.") for call in harness.lab.calls)
