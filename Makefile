@@ -21,10 +21,10 @@ FRONTEND_SOURCES := $(shell find static/src -type f ! -name protocol.d.ts ! -nam
 NODE := static/node_modules/.zooscope
 DIST := static/dist/.zooscope
 
-.PHONY: help help-all demo dev release docs docs-images screenshots pin audit schemas check coverage fuzz soak bench test-plans test-retention test-undo test-history
+.PHONY: help help-all demo dev release course docs docs-images screenshots pin audit schemas check coverage fuzz soak bench test-plans test-retention test-undo test-history
 .PHONY: test test-integration test-integration-3.9 test-all test-frontend test-frontend-to-log test-python
 .PHONY: test-postgres test-kerberos test-deployment test-applications test-datadir test-faults test-release
-.PHONY: test-endurance test-application-faults test-compatibility test-newest-python test-firefox test-overhead
+.PHONY: test-endurance test-application-faults test-compatibility test-newest-python test-firefox test-overhead test-lab
 .DELETE_ON_ERROR:
 
 help:
@@ -62,6 +62,7 @@ help-all: help
 	@echo "  make test-plans         Apply 1,000 plans of subtree operations while another client changes the tree"
 	@echo "  make test-retention     Restore rare changes after a simulated month beside a busy cluster"
 	@echo "  make test-undo          Undo random accidents through the command line: SEED=7 ZNODES=60 FOLLOW=1 (use the learner)"
+	@echo "  make test-lab           Break the demo at random and reset it, and record the course: SEED=7 ROUNDS=20 ONLY=reset"
 	@echo "  make test-history       Compare the past trees with what racing clients left, on ZooKeeper 3.8 and 3.9: SEED=7 ROUNDS=250"
 	@echo "  make test-faults        Compare events, incidents and notifications with injected faults on ZooKeeper 3.8 and 3.9"
 	@echo "                            FAULTS=20 (per configuration) SEED=7 ONLY=hang:leader:15 CONFIGURATIONS=3.9-srvr JOBS=4"
@@ -78,6 +79,7 @@ help-all: help
 	@echo
 	@echo "Maintain"
 	@echo "  make docs-images        Regenerate docs/images/ from the running product: ONLY=cluster or ONLY=failover"
+	@echo "  make course             Record the scenarios as build/course.html, which works offline"
 	@echo "  make screenshots        Capture every UI state in build/screenshots/"
 	@echo "  make schemas            Regenerate the schemas, types and references that are derived from the source"
 	@echo "  make pin                Write the installed Python package versions to .constraints.txt"
@@ -106,6 +108,9 @@ release: .venv/.release-tools .venv/.node
 		DIST_EXTRA_CONFIG="$$scratch/setup.cfg" \
 		.ci/install "the build tools, and building the release" .venv/bin/python -m build --outdir $(ARTIFACTS)
 	@.venv/bin/python -m twine check --strict $(ARTIFACTS)/zooscope-*.whl $(ARTIFACTS)/zooscope-*.tar.gz
+
+course: .venv/.zooscope .venv/.java $(DIST)
+	@mkdir -p build && .venv/bin/zooscope scenario --all --save build/course.html
 
 # The two tiers of the Python tests. See docs/development/testing.md.
 QUICK_TIER := tests/unit tests/journeys
@@ -230,6 +235,10 @@ test-plans: .venv/.zooscope-test .venv/.java $(DIST)
 
 test-undo: .venv/.zooscope-test .venv/.java $(DIST)
 	SEED=$(SEED) ZNODES=$(ZNODES) FOLLOW=$(FOLLOW) .venv/bin/python -m pytest --capture=no --timeout=1800 tests/long/undo
+
+test-lab: NEEDS += chromium
+test-lab: .venv/.classes .venv/.chromium $(DIST)
+	SEED=$(SEED) ROUNDS=$(ROUNDS) .venv/bin/python -m pytest --capture=no --timeout=3600 tests/long/lab $(if $(ONLY),-k '$(ONLY)')
 
 HISTORY_TESTS = SEED=$(SEED) ROUNDS=$(ROUNDS) .venv/bin/python -m pytest --capture=no --timeout=3600 tests/long/history
 test-history: .venv/.classes .venv/.zookeeper-3.9

@@ -9,6 +9,8 @@ page is replaced with the following lines:
    ``GET /api/recording``.
 4. `END_MARKER`.
 
+The same page also shows a recorded course. Its lines are `COURSE_MARKER`, a `Course`, and `END_MARKER`.
+
 The payloads are gzipped JSON in base64.
 """
 
@@ -25,6 +27,7 @@ from dashboard.core.assets import NotBuiltError
 from dashboard.paths import get_version
 from zkbridge.protocol.patch import Json, apply_patch
 from zkbridge.protocol.recording import RecordingOverview
+from zkbridge.protocol.scenarios import Scenario, Step
 
 # The format of the recorded values changes between Zooscope releases, so the page and its data must come from the same
 # release.
@@ -33,6 +36,7 @@ VERSION = get_version()
 DATA_PLACEHOLDER = "@recording@"
 
 END_MARKER = "end"
+COURSE_MARKER = "course"
 
 
 class Header(msgspec.Struct, frozen=True, rename={"since": "from", "until": "to"}):
@@ -53,6 +57,25 @@ class Header(msgspec.Struct, frozen=True, rename={"since": "from", "until": "to"
     at: float | None
     overview: RecordingOverview
     changes: list[dict[str, Any]]
+
+
+class Course(msgspec.Struct, frozen=True):
+    """The recorded scenarios of the lab.
+
+    Attributes:
+        scenarios: The catalog, in teaching order. A scenario that was skipped has a ``blocked_reason``.
+        steps: The steps of the other scenarios, by name.
+    """
+
+    scenarios: list[Scenario]
+    steps: dict[str, list[Step]]
+
+
+def build_course_file(dist: Path, course: Course) -> bytes:
+    """Return the page that shows ``course``. Raise `NotBuiltError` if the viewer is missing from ``dist``."""
+    before, after = read_viewer_html(dist)
+    line = encode_line(gzip.compress(msgspec.json.encode(course), mtime=0))
+    return f"{before}{COURSE_MARKER}\n{line}{END_MARKER}{after}".encode()
 
 
 def read_viewer_html(dist: Path) -> tuple[str, str]:

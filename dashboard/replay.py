@@ -66,6 +66,8 @@ def read_data(path: Path) -> str:
     header_line = next(lines, None)
     if header_line is None:
         raise InvalidRecordingError("The file is not a Zooscope recording.")
+    if header_line == recording_file.COURSE_MARKER.encode():
+        raise InvalidRecordingError("The file is a recorded course. Open it directly in a browser.")
     if not data.rstrip().endswith(b"\n" + recording_file.END_MARKER.encode()):
         raise InvalidRecordingError("The recording is incomplete. Download it again.")
 

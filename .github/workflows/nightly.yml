@@ -16,7 +16,8 @@ jobs:
       targets: >-
         ["test-all", "test-compatibility", "test-plans", "test-postgres", "test-kerberos", "test-deployment",
         "test-applications", "test-datadir", "test-faults", "test-application-faults", "test-endurance", "fuzz",
-        "soak", "coverage", "test-retention", "test-undo", "test-history", "audit", "test-integration-3.9", "test-overhead"]
+        "soak", "coverage", "test-retention", "test-undo", "test-history", "audit", "test-integration-3.9", "test-overhead",
+        "test-lab"]
 
   compose:
     runs-on: ubuntu-24.04

@@ -1,4 +1,4 @@
-# Tests a tagged commit, and attaches the wheel and the source distribution to a draft release.
+# Tests a tagged commit, and attaches the wheel, the source distribution and the recorded course to a draft release.
 # See docs/development/releasing.md.
 name: Release
 
@@ -42,9 +42,24 @@ jobs:
         ["test-all", "check", "docs", "test-compatibility", "test-newest-python", "test-firefox", "test-release",
         "test-postgres", "test-deployment"]
 
+  # course.html is not in SHA256SUMS, because publish.yml checks that list against the Python packages alone.
+  course:
+    needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 40
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: make course
+      - uses: actions/upload-artifact@v4
+        with:
+          name: course
+          path: build/course.html
+
   # Only this job can write, and it runs none of the project's dependencies.
   draft:
-    needs: test
+    needs: [test, course]
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     permissions:
@@ -53,8 +68,11 @@ jobs:
       - uses: actions/download-artifact@v4
         with:
           name: release
+      - uses: actions/download-artifact@v4
+        with:
+          name: course
       - run: >-
-          gh release create "$GITHUB_REF_NAME" dist/* --draft --verify-tag --prerelease="$IS_CANDIDATE"
+          gh release create "$GITHUB_REF_NAME" dist/* course.html --draft --verify-tag --prerelease="$IS_CANDIDATE"
           --title "Zooscope ${GITHUB_REF_NAME#v}" --notes-file notes.md
         env:
           GH_REPO: ${{ github.repository }}

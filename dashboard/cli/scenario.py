@@ -5,40 +5,35 @@ import contextlib
 import itertools
 import os
 import signal
+import tempfile
 from collections.abc import Coroutine
-from typing import Any, NamedTuple
+from pathlib import Path
+from typing import Any
 
 import click
 
+from dashboard import recording_file
 from dashboard.cli import flags, startup
-from dashboard.cli.site import COMMANDS
-from dashboard.paths import get_home
+from dashboard.cli.site import COMMANDS, require_front_end
+from dashboard.paths import STATIC_DIR, get_home
+from zkbridge import files
 from zkbridge.lab import description, download, java, network
 from zkbridge.lab.scenario_cli import ScenarioDemo, ScenarioOutcome, run_scenarios
 from zkbridge.lab.scenarios.engine import NO_NETWORK_FAULTS, SCENARIOS
-from zkbridge.lab.scenarios.script import Scenario
+from zkbridge.lab.scenarios.script import STANDARD_SERVERS, Scenario
 from zkbridge.launcher import run_dir, site
 from zkbridge.launcher.ports import NoFreePortError, free_ports
 from zkbridge.launcher.terminal import Terminal
+from zkbridge.protocol.scenarios import Scenario as CatalogEntry
 
 NODE_COUNT = 5
 SCENARIOS_BY_NAME = {scenario.name: scenario for scenario in SCENARIOS}
 
 
-class ScenarioBatch(NamedTuple):
-    """Scenarios that run on the same lab.
-
-    ``demo_socket`` is the path of the running demo's bridge socket. It is empty if a temporary lab must be started.
-    """
-
-    server_count: int
-    scenarios: list[Scenario]
-    demo_socket: str
-
-
 @flags.command(
     "zooscope scenario --list",
     "zooscope scenario --all",
+    "zooscope scenario --all --save course.html",
     name="scenario",
     errors=(java.JavaMissingError, run_dir.HomeDirectoryError, site.StartupError, NoFreePortError),
 )
@@ -46,7 +41,14 @@ class ScenarioBatch(NamedTuple):
 @click.option("--list", "should_list", is_flag=True, help="List the scenarios.")
 @click.option("--all", "run_all", is_flag=True, help="Run all scenarios in sequence.")
 @click.option("--new-lab", is_flag=True, help="Start a temporary lab even if a demo is running.")
-def run_scenario(name: str | None, should_list: bool, run_all: bool, new_lab: bool) -> int:
+@click.option(
+    "--save",
+    "course_path",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="Record the steps in a temporary lab, as an HTML file that works offline. If a scenario fails, no file is "
+    "written.",
+)
+def run_scenario(name: str | None, should_list: bool, run_all: bool, new_lab: bool, course_path: Path | None) -> int:
     """Run a failure scenario: inject faults into a lab, check their effects, and reset the lab.
 
     The running demo is used if it has a suitable number of servers; otherwise a temporary lab is started. Ctrl-C
@@ -58,26 +60,57 @@ def run_scenario(name: str | None, should_list: bool, run_all: bool, new_lab: bo
     if bool(name) == run_all:
         raise click.UsageError("Specify either a scenario or --all. Use --list to see the scenarios.")
     startup.load_configuration(os.environ)
+    if course_path is not None:
+        require_front_end()
+        _check_writable(course_path)
     terminal = Terminal()
-    scenarios = [SCENARIOS_BY_NAME[name]] if name else [*SCENARIOS]
-    for scenario in list(filter(_is_unavailable, scenarios)):
+    requested = [SCENARIOS_BY_NAME[name]] if name else [*SCENARIOS]
+    for scenario in filter(_is_unavailable, requested):
         click.echo(f"{scenario.name} is unavailable. {NO_NETWORK_FAULTS}", err=True)
-        scenarios.remove(scenario)
-    outcomes: list[ScenarioOutcome] = []
-    for batch in _plan_batches(scenarios, new_lab):
-        names = [scenario.name for scenario in batch.scenarios]
-        if batch.demo_socket:
-            outcomes += asyncio.run(_cancel_on_signal(run_scenarios(batch.demo_socket, names, terminal)))
-        else:
-            outcomes += _run_in_temporary_lab(batch.server_count, names, terminal)
-        if any(outcome.state == "canceled" for outcome in outcomes):
-            break
+    scenarios = [scenario for scenario in requested if not _is_unavailable(scenario)]
+    outcomes = _run_scenarios(scenarios, terminal, may_use_demo=not new_lab and course_path is None)
     if len(scenarios) > 1:
         terminal.print_line()
         for outcome in outcomes:
             terminal.print_line(f"  {outcome.state:<10} {outcome.name}")
     all_passed = len(outcomes) == len(scenarios) and {outcome.state for outcome in outcomes} == {"passed"}
+    if course_path is not None:
+        if not all_passed:
+            raise click.ClickException(f"{course_path} was not written, because not every scenario passed.")
+        _save_course(course_path, requested, outcomes)
+        terminal.print_line(f"\nSaved {course_path}. Open it in a browser.")
     return 0 if all_passed else 1
+
+
+def _check_writable(path: Path) -> None:
+    """Fail now, and not after the scenarios have run for several minutes."""
+    try:
+        tempfile.TemporaryFile(dir=path.parent).close()
+    except OSError as error:
+        raise _describe_write_error(path, error) from None
+
+
+def _save_course(path: Path, scenarios: list[Scenario], outcomes: list[ScenarioOutcome]) -> None:
+    steps = {outcome.name: list(outcome.steps) for outcome in outcomes}
+    catalog = [
+        CatalogEntry(
+            name=scenario.name,
+            title=scenario.title,
+            description=scenario.summary,
+            blocked_reason="" if scenario.name in steps else f"Skipped in this recording. {NO_NETWORK_FAULTS}",
+            heading=scenario.heading,
+        )
+        for scenario in scenarios
+    ]
+    content = recording_file.build_course_file(STATIC_DIR, recording_file.Course(catalog, steps))
+    try:
+        files.write_file(path, content, mode=0o644)
+    except OSError as error:
+        raise _describe_write_error(path, error) from None
+
+
+def _describe_write_error(path: Path, error: OSError) -> click.ClickException:
+    return click.ClickException(f"Cannot write {path}: {error.strerror}. Choose another path for --save.")
 
 
 def _print_scenarios() -> None:
@@ -90,34 +123,26 @@ def _print_scenarios() -> None:
                 click.echo(f"{'':19}Unavailable. {NO_NETWORK_FAULTS}")
 
 
-def _plan_batches(scenarios: list[Scenario], new_lab: bool) -> list[ScenarioBatch]:
-    """Split the scenarios into batches, one per lab.
-
-    A scenario runs on the demo if one is running with a suitable number of servers. The remaining scenarios are
-    grouped by the number of servers that they need.
-    """
-    batches: list[ScenarioBatch] = []
-    on_demo: list[Scenario] = []
-    demo = None if new_lab else _find_running_demo()
-    if demo is not None:
+def _run_scenarios(scenarios: list[Scenario], terminal: Terminal, *, may_use_demo: bool) -> list[ScenarioOutcome]:
+    """Run the scenarios that suit the running demo's number of servers there, and the others in a temporary lab."""
+    outcomes: list[ScenarioOutcome] = []
+    on_demo: list[str] = []
+    if may_use_demo and (demo := _find_running_demo()):
         server_count, socket = demo
-        on_demo = [scenario for scenario in scenarios if not scenario.sizes or server_count in scenario.sizes]
-        if on_demo:
-            batches.append(ScenarioBatch(server_count, on_demo, socket))
-    remaining = [scenario for scenario in scenarios if scenario not in on_demo]
-    for size in dict.fromkeys(scenario.default_size for scenario in remaining):
-        same_size = [scenario for scenario in remaining if scenario.default_size == size]
-        batches.append(ScenarioBatch(size, same_size, demo_socket=""))
-    return batches
+        on_demo = [scenario.name for scenario in scenarios if scenario.supports_size(server_count)]
+        outcomes += asyncio.run(_cancel_on_signal(run_scenarios(socket, on_demo, terminal)))
+    remaining = [scenario.name for scenario in scenarios if scenario.name not in on_demo]
+    if remaining and not any(outcome.state == "canceled" for outcome in outcomes):
+        outcomes += _run_in_temporary_lab(remaining, terminal)
+    return outcomes
 
 
-def _run_in_temporary_lab(servers: int, names: list[str], terminal: Terminal) -> list[ScenarioOutcome]:
+def _run_in_temporary_lab(names: list[str], terminal: Terminal) -> list[ScenarioOutcome]:
     runtime = download.find_or_download()
     run, _ = run_dir.create(get_home(os.environ), "scenario")
     # ScenarioDemo requires an address, although it serves no dashboard.
     address = site.listen("127.0.0.1", free_ports(1)[0], terminal)
-    noun = "servers" if servers > 1 else "server"
-    terminal.print_line(f"Starting a temporary lab with {servers} {noun} and {NODE_COUNT} nodes.")
+    terminal.print_line(f"Starting a temporary lab with {STANDARD_SERVERS} servers and {NODE_COUNT} nodes.")
 
     async def main() -> list[ScenarioOutcome]:
         lab = ScenarioDemo(
@@ -125,7 +150,7 @@ def _run_in_temporary_lab(servers: int, names: list[str], terminal: Terminal) ->
             commands=COMMANDS,
             address=address,
             java=runtime,
-            servers=servers,
+            servers=STANDARD_SERVERS,
             nodes=NODE_COUNT,
             terminal=terminal,
             names=names,

@@ -1,17 +1,22 @@
 """Imitate the limits of Windows and macOS. No test runs on those systems."""
 
 import inspect
+import json
 import re
 import resource
 import subprocess
 import sys
+from pathlib import Path
 
+import click
 import pytest
 
 from dashboard.server import raise_open_file_limit
 from tests.support.cli import invoke
+from tests.support.recorded_course import read_course_json
 from tests.unit.zkbridge.lab.scenarios.support import EngineHarness, wait_forever
 from zkbridge.lab import network
+from zkbridge.lab.scenario_cli import ScenarioOutcome
 from zkbridge.lab.scenarios.engine import NO_NETWORK_FAULTS, SCENARIOS, ScenarioEngine
 from zkbridge.protocol.scenarios import Scenarios
 
@@ -68,3 +73,25 @@ def test_command_line_marks_and_refuses_scenarios_that_need_the_relay(monkeypatc
     refused = invoke("scenario", "slow-link")
     assert refused.return_value == 1
     assert NO_NETWORK_FAULTS in refused.stderr
+
+
+@pytest.mark.parametrize("last_state", ["passed", "failed", "canceled"])
+def test_course_names_its_skipped_scenarios_and_is_saved_only_if_the_others_pass(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, last_state: str
+) -> None:
+    def run_lab(names: list[str], terminal: object) -> list[ScenarioOutcome]:
+        return [ScenarioOutcome(name, last_state if name == names[-1] else "passed", "") for name in names]
+
+    monkeypatch.setattr(network, "is_supported", lambda: False)
+    monkeypatch.setattr("dashboard.cli.scenario._run_in_temporary_lab", run_lab)
+    path = tmp_path / "course.html"
+    path.write_text("earlier")
+    arguments = ("scenario", "--all", "--save", str(path))
+    if last_state == "passed":
+        invoke(*arguments)
+        catalog = json.loads(read_course_json(path))["scenarios"]
+        assert {entry["name"] for entry in catalog if entry.get("blocked_reason")} == RELAYED_SCENARIOS
+    else:
+        with pytest.raises(click.ClickException):
+            invoke(*arguments)
+        assert path.read_text() == "earlier"

@@ -153,7 +153,7 @@ class RunPrinter:
 
     def __init__(self, terminal: Terminal) -> None:
         self._terminal = terminal
-        self._printed_steps = 0
+        self.printed_steps: list[Step] = []
         self._has_printed_title = False
 
     def __call__(self, run: ScenarioRun) -> None:
@@ -161,8 +161,9 @@ class RunPrinter:
         if not self._has_printed_title:
             self._has_printed_title = True
             print_line(f"\n{run.title}")
-        if run.step is not None and run.step.number > self._printed_steps:
-            self._printed_steps = run.step.number
+        last_number = self.printed_steps[-1].number if self.printed_steps else 0
+        if run.step is not None and run.step.number > last_number:
+            self.printed_steps.append(run.step)
             for line in _format_step(run.step):
                 print_line(line)
         if run.state not in ACTIVE_STATES:
@@ -207,6 +208,7 @@ class ScenarioOutcome(NamedTuple):
     name: str
     state: str
     message: str
+    steps: Sequence[Step] = ()
 
 
 class ScenarioDemo(Demo):
@@ -263,14 +265,15 @@ async def _run_one(socket: str, name: str, terminal: Terminal) -> ScenarioOutcom
     try:
         async with ScenarioClient(socket) as client:
             await _wait_until_runnable(client, name)
-            run_task = asyncio.create_task(client.run_scenario(name, RunPrinter(terminal)))
+            printer = RunPrinter(terminal)
+            run_task = asyncio.create_task(client.run_scenario(name, printer))
             try:
                 final_run: ScenarioRun = await asyncio.shield(run_task)
             except asyncio.CancelledError:
                 terminal.print_line("  Canceling and resetting the lab …")
                 await client.reset()
                 final_run = await run_task
-            return ScenarioOutcome(name, final_run.state, final_run.message)
+            return ScenarioOutcome(name, final_run.state, final_run.message, printer.printed_steps)
     except ScenarioUnavailableError as error:
         terminal.print_line(f"\n{name}\n  REFUSED  {error}")
         return ScenarioOutcome(name, "refused", str(error))

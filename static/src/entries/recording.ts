@@ -1,7 +1,8 @@
 // The entry point of a recording file: a standalone HTML page that replays embedded data without a backend.
+import { showCourse } from "../app/course";
 import { start } from "../app/start";
 import { formatTimestamp } from "../format/times";
-import { RecordingFile } from "../playback/recording_file";
+import { readCourse, RecordingFile } from "../playback/recording_file";
 
 /** By default, playback starts this long after the first event, so that the event is already visible. */
 const EVENT_DISPLAY_DELAY_MS = 500;
@@ -15,6 +16,8 @@ function getDefaultStartAt(events: readonly { at: number }[], from: number, to: 
 }
 
 async function play(root: HTMLElement, data: Element): Promise<void> {
+  const course = await readCourse(data.textContent ?? "");
+  if (course) return showCourse(root, course);
   const file = await RecordingFile.read(data.textContent ?? "");
   data.remove();
   // If the file is truncated, the placeholder in recording.html stays visible. It asks the user to download it again.

@@ -2,7 +2,7 @@
 import type { RecordingOverview, RecordingSegment } from "../api/endpoints";
 import { isUnder } from "../format/paths";
 import { sequenceNumber } from "../format/sequential_names";
-import type { Children, ChildRow } from "../live/protocol";
+import type { Children, ChildRow, Scenario, Step } from "../live/protocol";
 import { CHILD_ROWS, type ChildOrder, encode, znodeTopic } from "../live/topics";
 import type { PastChange } from "./recording";
 import { Segment } from "./segment";
@@ -26,6 +26,18 @@ interface Header {
 function decompress(base64: string): Response {
   const bytes = Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
   return new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip")));
+}
+
+/** The recorded scenarios of the lab. `steps` lacks those that were skipped. */
+export interface Course {
+  scenarios: Scenario[];
+  steps: Record<string, Step[]>;
+}
+
+/** Parses the embedded data of a recorded course. Returns null for a recording of a cluster. */
+export async function readCourse(text: string): Promise<Course | null> {
+  if (!text.startsWith("course\n")) return null;
+  return (await decompress(text.split("\n")[1]!).json()) as Course;
 }
 
 function notFound(message: string, hint = ""): Response {
