@@ -439,17 +439,7 @@ class EventCorrelator:
                 process.elected_at = None
                 self._log_record(ev.SessionLossNoticed, record, ("zombie", subject), ("expiry_noticed", subject))
             case "joined":
-                self._remember(self._owners, path, process.session)
-                process.candidate = path
-                process.joined_at = at
-                process.elected_at = None
-                process.watched_path = ""
-                if (earlier_join := self.log.get(("joined", path))) and earlier_join.subject != subject:
-                    self.log.forget(("joined", path))  # Another node had this path before the election was deleted.
-                # A join is normally logged when its znode is created. If the node joined before the bridge first read
-                # the tree, the bridge never sees that creation, so log the join from this record.
-                if at < self._first_read_at and self.log.get(("joined", path)) is None:
-                    self._log_record(ev.JoinReported, record, is_inferred=at >= self.started_at)
+                self._on_node_joined(record, process)
             case "watching":
                 process.watched_path = path
                 self._log_record(ev.WatchSet, record, self._find_reaction_cause(record, process))
@@ -486,6 +476,20 @@ class EventCorrelator:
                 process.elected_at = None
                 user = process.requested_by if process.requested_action == "stop" else ""
                 self._set_fault(self._log_record(ev.ProcessStopping, record, user=user), process)
+
+    def _on_node_joined(self, record: ProcessRecord, process: Process) -> None:
+        path = record.path
+        self._remember(self._owners, path, process.session)
+        process.candidate = path
+        process.joined_at = record.at
+        process.elected_at = None
+        process.watched_path = ""
+        if (earlier_join := self.log.get(("joined", path))) and earlier_join.subject != process.id:
+            self.log.forget(("joined", path))  # Another node had this path before the election was deleted.
+        # A join is normally logged when its znode is created. If the node joined before the bridge first read
+        # the tree, the bridge never sees that creation, so log the join from this record.
+        if record.at < self._first_read_at and self.log.get(("joined", path)) is None:
+            self._log_record(ev.JoinReported, record, is_inferred=record.at >= self.started_at)
 
     def _on_tasks_reassigned(self, record: ProcessRecord) -> None:
         name = name_of(record.path)
