@@ -45,7 +45,11 @@ class OwnDemo:
         if status >= 300:
             return status, job
         url = f"/api/jobs/{job['job']['id']}"
-        wait_for("the dry run ends", lambda: self.admin.get(url)["job"]["state"] != "running", interval_seconds=0.1)
+        wait_for(
+            "the dry run ends, or has to wait for a quorum",
+            lambda: self.admin.get(url)["job"]["state"] != "running" or self.topic("status")["state"] != "live",
+            interval_seconds=0.1,
+        )
         if self.admin.get(url)["job"]["state"] != "done":
             return 409, {}
         return self.admin.post("/api/jobs/delete", {**body, "dry_run_id": job["job"]["id"]})
