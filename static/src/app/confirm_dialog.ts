@@ -46,7 +46,7 @@ export function getConfirmation(request: ActionRequest, view: ViewState): Confir
     return buildConfirmation(RESET_LAB.label, [
       "This ends any scenario, fault and workload, restores the initial number of servers, repairs /lab, and replaces " +
         "the lab’s nodes with new ones.",
-      "Links, phones, the history and the znodes of your own programs stay.",
+      "Sign-in links, phones, the history and the znodes of your own programs stay.",
     ]);
   const action = findAction(method);
   if (!action) return null;

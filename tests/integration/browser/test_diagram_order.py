@@ -16,8 +16,8 @@ READ_LINE_SCRIPT = """() => [...document.querySelectorAll('.node:is(.is-alive, .
     .sort(([, a], [, b]) => a.top - b.top || a.left - b.left)
     .map(([node]) => [Number(node.querySelector('.sequence-number').textContent), !!node.querySelector('.crown')])"""
 
-# The demo has three servers.
-RUNNABLE_SCENARIOS = [scenario for scenario in SCENARIOS if scenario.supports_size(3)]
+# The first scenario draws no election, and would replace the servers of the shared demo.
+RUNNABLE_SCENARIOS = [scenario for scenario in SCENARIOS if scenario.name != "single-point"]
 
 
 @pytest.mark.thorough

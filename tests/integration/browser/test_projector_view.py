@@ -23,9 +23,6 @@ DIAGRAM_FITS_SCRIPT = (
     "() => { const el = document.querySelector('.main-column'); return el.scrollHeight <= el.clientHeight; }"
 )
 
-TICK_FONT_SIZES_SCRIPT = """() => [...document.querySelectorAll('.timeline-axis .tick-label')].map((el) =>
-    parseFloat(getComputedStyle(el).fontSize))"""
-
 CONTENT_FITS_SCRIPT = """parent => [...parent.querySelectorAll('*')].every((child) =>
     child.getBoundingClientRect().right <= parent.getBoundingClientRect().right + 1)"""
 
@@ -42,7 +39,7 @@ def test_projector_view_enlarges_text_and_survives_reload(operator: Page) -> Non
     def is_text_large() -> bool:
         return (
             min(operator.tab.evaluate(NODE_FONT_SIZES_SCRIPT), default=0) >= 22
-            and min(operator.tab.evaluate(TICK_FONT_SIZES_SCRIPT), default=0) >= 16
+            and not operator.find(".timeline").count()
         )
 
     operator.wait_until("the text is enlarged", is_text_large)

@@ -442,7 +442,8 @@ class ScenarioEngine:
         finally:
             self._driver = None
         assert self._lab_reset is not None
-        message = f"The reset failed at the step “{self._lab_reset.message}”. {reason} Restart the demo."
+        message = f"The reset failed at the step “{self._lab_reset.message}”. {reason} "
+        message += "Try again, or restart the demo."
         self._set_lab_reset(LabReset("failed", message, self._lab_reset.progress))
 
     async def _end_run_and_reset_lab(self, user: str) -> None:

@@ -2,7 +2,7 @@
 
 `undo_scenario` keeps the nodes that are still running, and a user's workload. `reset_lab`, behind the button
 "Reset lab", assumes that anything may be broken, and replaces all nodes. Both need only the current state and a
-`LabState`, so they also work after the bridge has restarted.
+`LabState`, so they can start over after an interruption.
 
 The lab has two leader elections. In the "chain", each node watches its predecessor. In the "herd", every node watches
 the leader.
@@ -16,7 +16,7 @@ from typing import Any
 
 import msgspec
 
-from zkbridge.lab.paths import LAB_ROOT
+from zkbridge.lab.paths import LAB_ROOT, OPEN_ELECTION
 from zkbridge.lab.records import LabState
 from zkbridge.lab.scenarios.driver import POLL_INTERVAL_SECONDS, CallRefusedError, LabDriver, ScenarioError
 from zkbridge.lab.scenarios.watcher import open_watcher
@@ -294,7 +294,8 @@ async def _stop_all_nodes(driver: LabDriver, initial_state: LabState) -> None:
         for name in [*(node.id for node in reversed(in_line) if node.lab.pid), *running]:
             if name not in stopped:
                 stopped.add(name)
-                await _call_ignoring_refusal(driver, "node.stop", id=name)
+                if await driver.try_call("node.stop", id=name):  # A node that has just been paused cannot stop.
+                    await _call_ignoring_refusal(driver, "node.kill", id=name)
         await asyncio.sleep(PROPAGATION_DELAY_SECONDS)
     raise ScenarioError("A node is still running, or its session has not ended.")
 
@@ -308,7 +309,8 @@ async def _repair_znodes(driver: LabDriver, initial_state: LabState) -> None:
             await _delete_recursively(driver, path)
         if not (await driver.read(path)).exists:
             await driver.create(path)
-    # The ACLs come last, for the reason that `zkbridge.lab.credentials.prepare_tree` gives.
+    if not (await driver.read(OPEN_ELECTION)).exists:
+        await _call_ignoring_refusal(driver, "znode.create", path=OPEN_ELECTION)
     for path in (CHAIN.election, CHAIN.registry, LAB_ROOT):
         if (await driver.read(path)).acl != list(READ_ONLY_ACL):
             await driver.call("znode.acl", path=path, acl=msgspec.to_builtins(READ_ONLY_ACL), aversion=-1)

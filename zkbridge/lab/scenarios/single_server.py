@@ -7,8 +7,9 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from zkbridge.lab.links import MAX_SERVER_ID
 from zkbridge.lab.scenarios.clients import LOST, OK, open_client
-from zkbridge.lab.scenarios.driver import LabDriver
+from zkbridge.lab.scenarios.driver import LabDriver, ScenarioError
 from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS, SHORT_TIMEOUT_SECONDS
 from zkbridge.lab.scenarios.restore import SCENARIO_ROOT, resize_ensemble
 from zkbridge.lab.scenarios.script import Question, Scenario, Script, change_nodes
@@ -25,6 +26,9 @@ NODES_MOVE = "They move to other servers, and keep their sessions"
 
 async def play(script: Script) -> None:
     driver = script.driver
+    server_ids = [int(server_id) for server_id in driver.ensemble().servers]
+    if max(server_ids) + max(len(server_ids), GROWN_SIZE) - 1 > MAX_SERVER_ID:
+        raise ScenarioError("This demo has too few server IDs left to grow the ensemble again. Restart the demo.")
     await driver.create(SCENARIO_ROOT)
     script.report("Reducing ZooKeeper to one server")
     await resize_ensemble(driver, voters=1)
@@ -39,7 +43,8 @@ async def _kill_only_server(script: Script, server: str) -> None:
     script.show(f"{len(sessions)} nodes are connected to server {server}, the only one.", _draw(driver))
     script.define(
         "A *server* is a ZooKeeper process, which stores data. A *node* is a process of an application, and a *client* "
-        "of a server. Its *session* is how ZooKeeper knows it, and can outlast a connection. The ring stands for it."
+        "of a server. ZooKeeper knows each node by its *session*, which is drawn as a ring and can outlast a "
+        "connection."
     )
     script.ask(server=server)
     await script.proceed(f"Killing server {server}")

@@ -20,7 +20,7 @@ export function renderScenarioBar(view: ViewState): TemplateResult | typeof noth
   const run = getActiveRun(view);
   if (!run) return renderResetBar(view);
   if (run.state === "resetting")
-    return html`<p class="scenario-bar" role="status">${icon("i-undo")}<b>${run.title}</b> Resetting the lab…</p>`;
+    return html`<p class="scenario-bar" role="status">${icon("i-undo")}<b>${run.title}</b> Undoing the scenario…</p>`;
   return html`<p class="scenario-bar" role="status">
     ${icon("i-play")}<b>${run.title}</b> ${run.step ? `Step ${run.step.number}` : nothing}
     <button class="btn-quiet" @click=${() => view.dispatch({ type: "navigate", page: "overview" })}>

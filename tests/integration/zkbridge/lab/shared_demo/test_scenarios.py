@@ -53,7 +53,7 @@ from zkbridge.zookeeper.srvr import query_mode
 pytestmark = pytest.mark.ensemble
 
 # The first scenario replaces servers, so test_membership.py gives it its own demo.
-SHARED_LAB_SCENARIOS = [scenario.name for scenario in SCENARIOS[1:]]
+SHARED_LAB_SCENARIOS = [scenario.name for scenario in SCENARIOS if scenario.name != "single-point"]
 
 # By default, `test_scenario_passes_and_resets_the_lab` runs for this scenario only. "kinds" is also covered through a
 # command line test and "kill-leader" through a browser test.
