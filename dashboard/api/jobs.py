@@ -600,15 +600,14 @@ async def restore(request: ApiRequest, body: RestoreRequest) -> JobResponse:
         if not prefixes.covers(to, validate_path(path)):
             message = f"The excluded znode {path} is not in {to}."
             raise RequestError(errors.make_error("bad-path", message, "Give its full path at the destination."))
-    delete_refusal = ""
     if body.dry_run:
         found = await _find_restore_point(request, body)
         before = found.restore_point.before if found.restore_point else ""
-        delete_refusal = await _find_delete_refusal(request, found.restore_point) if found.restore_point else ""
     else:  # Restore the state that was reviewed, even after another deletion.
         found = FoundRestorePoint()
         reviewed = (await _get_dry_run(request, body.dry_run_id)).parameters.get("before", "")
         before = body.before if body.before and body.at is None else reviewed
+    is_before_loss = found.restore_point is not None and await has_lost_data(request, found.restore_point.at)
     parameters = {name: value for name, value in msgspec.structs.asdict(body).items() if value is not None}
     del parameters["dry_run_id"], parameters["list_all"], parameters["bursts_before"]
 
@@ -624,21 +623,14 @@ async def restore(request: ApiRequest, body: RestoreRequest) -> JobResponse:
             exclude_frequent=body.exclude_frequent,
             uncertain_acls=body.uncertain_acls,
             delete_extra=body.delete_extra,
-            delete_refusal=delete_refusal,
+            hides_paths=bool(clusters.get_cluster(request).hidden),
+            has_lost_data=is_before_loss,
         )
 
     parameters["before"] = before
     return await start_operation(
         request, "subtree.import", body, parameters, create_work, path=to, audited=not body.dry_run
     )
-
-
-async def _find_delete_refusal(request: ApiRequest, restore_point: RestorePoint) -> str:
-    """Return the ``delete_refusal`` of `Restore`, which finds the other reasons itself."""
-    if clusters.get_cluster(request).hidden:
-        return "the cluster hides paths"
-    # After a loss, the ensemble can use zxids again, so a czxid no longer tells when a znode was created.
-    return "the ensemble lost data after this time" if await has_lost_data(request, restore_point.at) else ""
 
 
 async def _find_restore_point(request: ApiRequest, body: RestoreRequest) -> FoundRestorePoint:

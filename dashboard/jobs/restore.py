@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Collection
+from dataclasses import dataclass
 from functools import cached_property
 from typing import Literal
 
@@ -56,6 +57,64 @@ TOO_MANY_FREQUENT = ErrorInfo(
 DELETE_REFUSAL_HINT = "Restore without deleting, and then delete the unwanted znodes separately."
 
 
+@dataclass
+class DeleteConditions:
+    """The facts that decide whether a restore may delete newer znodes. The dry run adds them as it learns them.
+
+    Attributes:
+        has_lost_data: Whether the ensemble lost transactions after the restore point.
+        missing_value_path: The first znode whose past value the history lacks, or "".
+        can_leave_out_missing: Whether leaving that znode out of the restore would allow the deletion.
+    """
+
+    is_archived: bool = False
+    hides_paths: bool = False
+    has_lost_data: bool = False
+    is_in_place: bool = True
+    is_in_gap: bool = False
+    is_recording: bool = True
+    missing_value_path: str = ""
+    can_leave_out_missing: bool = False
+
+    def add_znode(self, path: str, source: ZnodeItem, *, exists: bool, is_excluded: bool) -> None:
+        """Note whether the history lacks the value of a past znode.
+
+        For example, /a was moved to /b. If /a cannot be restored, the newer /b has the only copy of its value. The user
+        can accept that by leaving the znode out, but only if it still exists, and was not unreadable: an unreadable
+        znode may have had children that the history lacks.
+        """
+        lacks_value = source.unreadable and source.kind != "ephemeral"
+        if self.missing_value_path or not lacks_value:
+            return
+        can_leave_out = exists and not source.is_child_count_unknown
+        if not (is_excluded and can_leave_out):
+            self.missing_value_path = abbreviate(path, MAX_NAMED_PATH_CHARACTERS)
+            self.can_leave_out_missing = can_leave_out
+
+    def find_refusal(self) -> str:
+        """Return why nothing may be deleted, as a message for the user, or "" if deleting is allowed."""
+        if self.is_archived:
+            reason = "this time is older than the complete history"
+        elif self.hides_paths:
+            reason = "the cluster hides paths"
+        elif self.has_lost_data:
+            # After a loss, the ensemble can use zxids again, so a czxid no longer tells when a znode was created.
+            reason = "the ensemble lost data after this time"
+        elif not self.is_in_place:
+            reason = "the subtree is restored to another path"
+        elif self.is_in_gap:
+            reason = "the history has a gap at this time. To delete them, choose a time just before the gap"
+        elif not self.is_recording:
+            reason = "this history is not being recorded"
+        elif self.missing_value_path:
+            reason = f"the history lacks the value of {self.missing_value_path}"
+            if self.can_leave_out_missing:
+                reason += ". To delete them anyway, leave that znode out of the restore"
+        else:
+            return ""
+        return f"Newer znodes cannot be deleted, because {reason}."
+
+
 class FrequentZnodes:
     """Recognize the znodes that an application keeps changing, such as a heartbeat or the items of a queue.
 
@@ -106,7 +165,8 @@ class Restore(Transfer):
             but one that ends in * matches every path that begins with the text before the *.
         exclude_frequent: Also leave the znodes that change often as they are.
         delete_extra: Delete the newer znodes.
-        delete_refusal: If the caller knows why nothing may be deleted, a clause such as "the cluster hides paths".
+        hides_paths: Whether the cluster's configuration hides any path.
+        has_lost_data: Whether the ensemble lost transactions after the restore point.
     """
 
     _source: HistorySource
@@ -124,7 +184,8 @@ class Restore(Transfer):
         exclude_frequent: bool = False,
         uncertain_acls: UncertainAcls = "fail",
         delete_extra: bool = False,
-        delete_refusal: str = "",
+        hides_paths: bool = False,
+        has_lost_data: bool = False,
     ) -> None:
         super().__init__(context, source, destination, rules, "Restored", delete_extra=delete_extra)
         self._report.fields |= msgspec.to_builtins(found)
@@ -139,7 +200,9 @@ class Restore(Transfer):
         self._exclude_frequent = exclude_frequent
         self._uncertain_acls = uncertain_acls
         # The remaining attributes are used only by the dry run.
-        self._delete_refusal = delete_refusal
+        self._delete_conditions = DeleteConditions(
+            hides_paths=hides_paths, has_lost_data=has_lost_data, is_in_place=self._is_in_place
+        )
         self._reused_name_count = 0
         self._uncertain = Tally()
         self._unknown_acl_count = 0
@@ -171,7 +234,8 @@ class Restore(Transfer):
         # the dry run, the recorded ACLs of the past subtree would become uncertain, and no longer match the plan.
         async for _ in self._context.client.iterate_pages(source.path, data=False, acl=False, stat=True):
             self._context.raise_if_canceled()
-        self._delete_refusal = self._delete_refusal or await self._find_delete_refusal()
+        self._delete_conditions.is_in_gap = bool(self._restore_point.gaps)
+        self._delete_conditions.is_recording = await self._context.client.count_unrestorable([]) is not None
         message = await super()._plan()
         if source.has_restricted_data:
             self._warnings.messages.append(RESTRICTED_DATA_WARNING)
@@ -195,26 +259,15 @@ class Restore(Transfer):
             # With a count, the review would offer to leave these znodes out, which `_find_obstacle` refuses.
             "frequent_count": 0 if self._frequent.is_truncated else self._frequent_count,
             "newer_count": self._newer_count,
-            "delete_refusal": self._format_delete_refusal(),
+            "delete_refusal": self._delete_conditions.find_refusal(),
         }
         self._report.fields |= {name: value for name, value in fields.items() if value}
         return f"This restores the state of {self._format_restore_point()}. {message}"
 
-    async def _find_delete_refusal(self) -> str:
-        if not self._is_in_place:
-            return "the subtree is restored to another path"
-        if self._restore_point.gaps:
-            return "the history has a gap at this time. To delete them, choose a time just before the gap"
-        if await self._context.client.count_unrestorable([]) is None:
-            return "this history is not being recorded"
-        return ""
-
-    def _format_delete_refusal(self) -> str:
-        reason = "this time is older than the complete history" if self._source.is_archived else self._delete_refusal
-        return reason and f"Newer znodes cannot be deleted, because {reason}."
-
     async def _iterate_pairs(self) -> AsyncIterator[tuple[ZnodeItem | None, ZnodeItem | None]]:
         async for source, target in super()._iterate_pairs():
+            # The source knows this only once it has read a page.
+            self._delete_conditions.is_archived = self._source.is_archived
             # If the past znode was ephemeral and the current one is not, treat the current one as a newer znode. For
             # example, a persistent /election/leader that was created by mistake blocks the election until it is
             # deleted.
@@ -249,15 +302,7 @@ class Restore(Transfer):
         if is_replaced and self._is_in_place and _is_sequential(source.path) and not is_excluded:
             self._reused_name_count += 1
             is_excluded = True
-        # If the history lacks a value, refuse to delete newer znodes. For example, /a was moved to /b. If /a cannot be
-        # restored, the newer /b has the only copy of its value. The user can lift this refusal by leaving the znode
-        # out, but only if the znode still exists, and was not unreadable: an unreadable znode may have had children
-        # that the history lacks.
-        may_be_left_out = target is not None and not source.is_child_count_unknown
-        if source.unreadable and source.kind != "ephemeral" and not (is_excluded and may_be_left_out):
-            missing = f"the history lacks the value of {abbreviate(path, MAX_NAMED_PATH_CHARACTERS)}"
-            missing += ". To delete them anyway, leave that znode out of the restore" if may_be_left_out else ""
-            self._delete_refusal = self._delete_refusal or missing
+        self._delete_conditions.add_znode(path, source, exists=target is not None, is_excluded=is_excluded)
         return ZnodeItem(source.path, is_excluded=True, is_frequent=source.is_frequent) if is_excluded else source
 
     def _is_skipped_ephemeral(self, source: ZnodeItem) -> bool:
@@ -338,7 +383,7 @@ class Restore(Transfer):
             return
         self._frequent_count += extra.size if extra.has_frequent and reason in (None, "excluded") else 0
         self._newer_count += extra.size if self._is_in_place and not reason else 0
-        if self._delete_extra and not (reason or self._format_delete_refusal()):
+        if self._delete_extra and not (reason or self._delete_conditions.find_refusal()):
             for step in extra.iterate_steps():
                 await self._plan_delete(self._target, step, is_frequent=extra.has_frequent)
             return
@@ -359,7 +404,7 @@ class Restore(Transfer):
             )
 
     def _find_obstacle(self) -> ErrorInfo | None:
-        if self._delete_extra and (refusal := self._format_delete_refusal()):
+        if self._delete_extra and (refusal := self._delete_conditions.find_refusal()):
             return ErrorInfo("invalid-state", refusal, DELETE_REFUSAL_HINT)
         if self._exclude_frequent and self._frequent.is_truncated:
             return TOO_MANY_FREQUENT

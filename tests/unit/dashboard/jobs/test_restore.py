@@ -253,7 +253,7 @@ async def test_newer_subtree_stays_whole_for_any_of_its_znodes(name: str, fields
     assert {"path": "new", "status": "extra", "differs": [reason]} in report["differences"]
 
 
-@pytest.mark.parametrize("cause", ["other path", "gap", "archive", "missing value", "not recording", "caller"])
+@pytest.mark.parametrize("cause", ["other path", "gap", "archive", "missing value", "not recording", "hidden", "loss"])
 async def test_deletion_is_refused_if_the_past_tree_is_in_doubt(cause: str) -> None:
     tree = make_tree("/a/new", "/b/new")
     missing = [replace(ENTRY, path="/a/z", unreadable=True, missing_reason="expired")] * (cause == "missing value")
@@ -264,7 +264,8 @@ async def test_deletion_is_refused_if_the_past_tree_is_in_doubt(cause: str) -> N
         "/b" if cause == "other path" else "/a",
         FoundRestorePoint(replace(POINT, gaps=[(1, 2)] if cause == "gap" else [])),
         delete_extra=True,
-        delete_refusal="the cluster hides paths" if cause == "caller" else "",
+        hides_paths=cause == "hidden",
+        has_lost_data=cause == "loss",
     )
     assert "delete_refusal" in (await job.plan()).report
     assert await failure_code(job.run()) == "invalid-state"
