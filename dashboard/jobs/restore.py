@@ -9,6 +9,7 @@ from typing import Literal
 
 import msgspec
 from msgspec.structs import replace
+from typing_extensions import override
 
 from dashboard.core.ages import format_age
 from dashboard.jobs.candidates import SkipReason
@@ -221,9 +222,11 @@ class Restore(Transfer):
         changes = (self._context.approved or self._report.fields).get("frequent", {}) if self._is_in_place else {}
         return FrequentZnodes(msgspec.convert(changes, FrequentChanges), self._restore_point.at)
 
+    @override
     def format_progress(self) -> str:
         return super().format_progress() if "restore_point" in self._report.fields else "No time was chosen"
 
+    @override
     async def _plan(self) -> str:
         # Keep the report even if the dry run fails, because it lists the other restore points that the user can choose.
         self._context.partial_report = self._report
@@ -264,6 +267,7 @@ class Restore(Transfer):
         self._report.fields |= {name: value for name, value in fields.items() if value}
         return f"This restores the state of {self._format_restore_point()}. {message}"
 
+    @override
     async def _iterate_pairs(self) -> AsyncIterator[tuple[ZnodeItem | None, ZnodeItem | None]]:
         async for source, target in super()._iterate_pairs():
             # The source knows this only once it has read a page.
@@ -326,6 +330,7 @@ class Restore(Transfer):
             return replace(source, acl=target.acl)
         return source
 
+    @override
     async def _plan_znode(self, decision: Decision) -> None:
         znode = decision.znode
         if self._is_skipped_ephemeral(znode):
@@ -351,6 +356,7 @@ class Restore(Transfer):
                 self._report.counts["same"] -= 1
                 self._report.add("unknown-acl", decision.path, is_frequent=znode.is_frequent)
 
+    @override
     def _build_step(self, decision: Decision) -> Step:
         """Build a step that lets an application keep writing to a znode that needs no restore.
 
@@ -364,6 +370,7 @@ class Restore(Transfer):
         revision = step.revision and replace(step.revision, pzxid=None)
         return replace(step, revision=revision, allows_new_data=decision.action == "same")
 
+    @override
     def _find_keep_reason(self, extra: ZnodeItem, subtree_path: str) -> SkipReason | None:
         # A sequential ancestor counts too. For example, the new item /queue/item-0000000001 can have the name of an old
         # item, and its children must then be kept with it.
@@ -374,6 +381,7 @@ class Restore(Transfer):
         first_zxid = self._restore_point.first_zxid
         return None if first_zxid and extra.czxid >= int(first_zxid, 16) else "older"
 
+    @override
     async def _finish_extra(self) -> None:
         if (extra := self._extra) is None:
             return
@@ -392,9 +400,14 @@ class Restore(Transfer):
         if reason and self._delete_extra:
             self._retained_extra_counts[reason] += extra.size
 
+    @override
     async def _finish_deletes(self) -> None:
+        # A transfer deletes whatever its source lacks, so it refuses a source that may be incomplete, which the history
+        # always is. A restore needs no such check, because it deletes a znode only if the czxid proves it to be newer.
+        # `DeleteConditions` covers the cases in which that proof is not enough.
         await self._finish_extra()
 
+    @override
     async def _apply(self) -> None:
         await super()._apply()
         if count := self._report.counts["rewritten"]:
@@ -403,6 +416,7 @@ class Restore(Transfer):
                 f"{self._name_znodes('rewritten')}."
             )
 
+    @override
     def _find_obstacle(self) -> ErrorInfo | None:
         if self._delete_extra and (refusal := self._delete_conditions.find_refusal()):
             return ErrorInfo("invalid-state", refusal, DELETE_REFUSAL_HINT)
@@ -414,6 +428,7 @@ class Restore(Transfer):
     def _format_restore_point(self) -> str:
         return f"{format_utc(self._restore_point.at)}, {format_age(self._restore_point.at)} ago"
 
+    @override
     def _format_applied(self) -> str:
         counts = self._planned_counts
         if counts["delete"] and not (counts["create"] or counts["overwrite"]):
@@ -422,6 +437,7 @@ class Restore(Transfer):
             applied = super()._format_applied()
         return f"{applied}, as of {self._format_restore_point()}"
 
+    @override
     def _format_remarks(self) -> str:
         remarks = super()._format_remarks()
         if count := self._ephemeral_count:
@@ -430,6 +446,7 @@ class Restore(Transfer):
             remarks += f" The earlier ACL of {format_znodes(count)} is unknown, so the current one stays."
         return remarks
 
+    @override
     def _format_notes(self) -> str:
         notes = super()._format_notes()
         for start_ms, end_ms in self._restore_point.gaps:
