@@ -90,7 +90,8 @@ class SubtreeDiff:
         ]
         if left is not None and right is not None:
             has_unknown_acl = is_unknown_acl(left.acl) or is_unknown_acl(right.acl)
-            self._unknown_acl_count += has_unknown_acl
+            if has_unknown_acl:
+                self._unknown_acl_count += 1
             acl = self._left.acl and self._right.acl and not has_unknown_acl
             differs = find_differences(left, right, acl=acl)
             if "unreadable" in differs:

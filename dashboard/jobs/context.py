@@ -184,6 +184,7 @@ class BridgeClient:
         )
         page = await self._read_page(request)
         readable_branch: list[str] = []
+        needs_export = acl and not in_place
         while True:
             if not leaves_first:
                 readable_branch = _advance_readable_branch(readable_branch, page)
@@ -191,7 +192,7 @@ class BridgeClient:
             try:
                 entries = [entry for entry in page.entries if path != "/" or not is_system_path(entry.path)]
                 # The empty prefix matches every ID, so all digests are masked.
-                withheld = ("",) if acl and not in_place and not await self.can_export(path) else ()
+                withheld = ("",) if needs_export and not await self.can_export(path) else ()
                 yield [subtree.withhold_digests(subtree.from_entry(entry, path), withheld) for entry in entries], page
                 if next_page is None:
                     return
@@ -549,7 +550,8 @@ class Report:
 
 
 def _get_rank(status: str, *, is_frequent: bool) -> int:
-    return _SECTIONS.get(status, _SECTIONS[""]) + is_frequent * len(_SECTIONS)
+    rank = _SECTIONS.get(status, _SECTIONS[""])
+    return rank + len(_SECTIONS) if is_frequent else rank
 
 
 def _build_row_key(row: dict[str, Any]) -> tuple[int, bool, str]:

@@ -143,9 +143,15 @@ class ExportWriter:
         for item in items:
             self.znodes += 1
             check_data_length(item.data, line_number=self.znodes + 1)  # The header is line 1.
-        self.omitted_count += sum(item.unreadable + item.unlisted for item in items)
-        self.hidden_acls += sum(has_hidden_digests(item.acl or []) and not is_unknown_acl(item.acl) for item in items)
-        self.missing_acls += sum(is_unknown_acl(item.acl) and item.kind != "ephemeral" for item in items)
+        for item in items:
+            self.omitted_count += item.unlisted
+            if item.unreadable:
+                self.omitted_count += 1
+            if is_unknown_acl(item.acl):
+                if item.kind != "ephemeral":
+                    self.missing_acls += 1
+            elif has_hidden_digests(item.acl or []):
+                self.hidden_acls += 1
         return self._hash(_encoder.encode_lines([to_line(item, include_mtime=self._includes_mtimes) for item in items]))
 
     def encode_trailer(self) -> bytes:

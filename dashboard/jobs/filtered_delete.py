@@ -120,10 +120,14 @@ class HistoryCheck:
             self._missing_root = item.path
             return
         # The comparison is not for equality, because the history may have only an upper bound for the write's zxid.
-        match.restorable_data += recorded.mzxid >= item.mzxid
+        if recorded.mzxid >= item.mzxid:
+            match.restorable_data += 1
         # The history need not have the ACL yet. If Zooscope can read it now, the deletion will record it first.
-        if item.kind != "ephemeral" and (acl := await self._read_acl(item.path)):
-            match.restorable_acls += not has_hidden_digests(acl)
+        if item.kind == "ephemeral":
+            return
+        acl = await self._read_acl(item.path)
+        if acl and not has_hidden_digests(acl):
+            match.restorable_acls += 1
 
     async def aclose(self) -> None:
         await self._acl_pages.aclose()

@@ -219,7 +219,8 @@ class Restore(Transfer):
     @cached_property
     def _frequent(self) -> FrequentZnodes:
         # In a restore to another path, no znode counts as frequently changed, because no application writes there.
-        changes = (self._context.approved or self._report.fields).get("frequent", {}) if self._is_in_place else {}
+        report = self._context.approved or self._report.fields
+        changes = report.get("frequent", {}) if self._is_in_place else {}
         return FrequentZnodes(msgspec.convert(changes, FrequentChanges), self._restore_point.at)
 
     @override
@@ -289,7 +290,8 @@ class Restore(Transfer):
     def _apply_choices(self, source: ZnodeItem, target: ZnodeItem | None) -> ZnodeItem:
         # Treat a sequential znode that vanished before its first value was read as ephemeral. Without the transaction
         # stream, a lock's znode is often gone before Zooscope can read its kind.
-        if source.missing_reason == "overwritten" and not (source.version or target) and _is_sequential(source.path):
+        was_never_read = source.missing_reason == "overwritten" and not source.version
+        if was_never_read and target is None and _is_sequential(source.path):
             source = replace(source, kind="ephemeral")
         if self._is_skipped_ephemeral(source):
             return source
@@ -298,8 +300,10 @@ class Restore(Transfer):
         is_excluded = self._is_excluded(source.path)
         if source.is_frequent and self._exclude_frequent:
             differences = find_differences(source, target, acl=self._rules.acl) if target else []
-            is_excluded |= target is None or bool(differences)
-            self._left_out_acl_count += "acl" in differences and not is_unknown_acl(source.acl)
+            if target is None or differences:
+                is_excluded = True
+            if "acl" in differences and not is_unknown_acl(source.acl):
+                self._left_out_acl_count += 1
         # A re-created parent numbers its children from 0 again. So a newer /queue/item-0000000001 with different data
         # is an unrelated item that has the same name, and must not be overwritten.
         is_replaced = target and target.czxid > source.mzxid and target.data != source.data
@@ -343,7 +347,8 @@ class Restore(Transfer):
             # one.
             decision = replace(decision, action="different", differs=["acl"])
         await super()._plan_znode(decision)
-        self._frequent_count += znode.is_frequent and decision.action != "same"
+        if znode.is_frequent and decision.action != "same":
+            self._frequent_count += 1
         if not self._rules.acl or decision.action in ("skip", "different"):
             return
         if znode.uncertain_acl:
@@ -379,19 +384,25 @@ class Restore(Transfer):
         if self._is_excluded(extra.path) or (extra.is_frequent and self._exclude_frequent):
             return "excluded"
         first_zxid = self._restore_point.first_zxid
-        return None if first_zxid and extra.czxid >= int(first_zxid, 16) else "older"
+        is_newer = first_zxid and extra.czxid >= int(first_zxid, 16)
+        return None if is_newer else "older"
 
     @override
     async def _finish_extra(self) -> None:
         if (extra := self._extra) is None:
             return
-        reason = (extra.find_skip_reason() or self._extra_keep_reason) if self._is_in_place else None
+        reason = None
+        if self._is_in_place:
+            reason = extra.find_skip_reason() or self._extra_keep_reason
         if reason == "ephemeral" and extra.size == 1:
             self._ephemeral_count += 1
             return
-        self._frequent_count += extra.size if extra.has_frequent and reason in (None, "excluded") else 0
-        self._newer_count += extra.size if self._is_in_place and not reason else 0
-        if self._delete_extra and not (reason or self._delete_conditions.find_refusal()):
+        if extra.has_frequent and reason in (None, "excluded"):
+            self._frequent_count += extra.size
+        if self._is_in_place and not reason:
+            self._newer_count += extra.size
+        may_delete = not reason and not self._delete_conditions.find_refusal()
+        if self._delete_extra and may_delete:
             for step in extra.iterate_steps():
                 await self._plan_delete(self._target, step, is_frequent=extra.has_frequent)
             return

@@ -150,7 +150,10 @@ class Decision(msgspec.Struct, frozen=True):
         """The version of the destination once it has been written. This 32-bit integer wraps around."""
         if self.target is None:
             return 0
-        return (self.target.version + ("data" in self.differs) + 2**31) % 2**32 - 2**31
+        version = self.target.version
+        if "data" in self.differs:
+            version += 1
+        return (version + 2**31) % 2**32 - 2**31
 
 
 class Planner:
@@ -508,7 +511,9 @@ class Transfer(SubtreeOperation):
         if decision.action in ("create", "overwrite", "same") or decision.exposures:
             self._review_acl(decision)
         if decision.action in ("create", "overwrite"):
-            self._added_bytes += len(znode.data or b"") - len((decision.target and decision.target.data) or b"")
+            self._added_bytes += len(znode.data or b"")
+            if decision.target:
+                self._added_bytes -= len(decision.target.data or b"")
         self._first_decisions.setdefault(decision.action, decision)
         step = self._build_step(decision)
         for write in self._build_writes(step, decision):
@@ -547,11 +552,15 @@ class Transfer(SubtreeOperation):
         names = [
             abbreviate(join_path(self._root, path), MAX_NAMED_PATH_CHARACTERS) for path in paths[:MAX_NAMED_ZNODES]
         ]
-        return f": {', '.join(names)}{', …' if len(paths) > MAX_NAMED_ZNODES else ''}" if names else ""
+        if len(paths) > MAX_NAMED_ZNODES:
+            names.append("…")
+        return f": {', '.join(names)}" if names else ""
 
     def _review_acl(self, decision: Decision) -> None:
         path = join_path(self._root, decision.path)
-        acl = decision.znode.acl or (decision.target.acl if decision.target else None) or []
+        acl = decision.znode.acl or []
+        if not acl and decision.target:
+            acl = decision.target.acl or []
         # The fallback ACL "open" gets its own, stronger warning below.
         if decision.acl_origin != "open":
             for exposure in decision.exposures:
@@ -723,12 +732,18 @@ class Transfer(SubtreeOperation):
         if not is_same_state and decision.acl_origin == "inherit":
             self._stop(self._target, step.path, "parent-acl-changed")
         if is_same_state and step.allows_new_data and "data" in decision.differs:
-            self._report.counts["same"] -= decision.acl_origin != "unchanged" or not self._rules.acl
+            was_listed_as_unknown_acl = self._rules.acl and decision.acl_origin == "unchanged"
+            if not was_listed_as_unknown_acl:
+                self._report.counts["same"] -= 1
             self._add_row(replace(decision, differs=["data"]), "rewritten")
             return replace(decision, action="skip")
         if not is_same_state or (decision.action != step.action and not is_included):
             self._stop(source, step.path, "changed")
-        self._report.counts["same"] += (decision.action == "same") - (step.action == "same")
+        # With `include_changes`, a znode may have become identical since the dry run, or stopped being so.
+        if step.action == "same":
+            self._report.counts["same"] -= 1
+        if decision.action == "same":
+            self._report.counts["same"] += 1
         return decision
 
     def _stop(self, side: Side, path: str, change: Change) -> None:

@@ -33,7 +33,12 @@ class WriteWarningCheck:
 
     def add(self, path: str) -> None:
         warning = find_write_warning(self._known, path) if self._known else None
-        message = warning.message if warning else CLICKHOUSE_WRITE_WARNING if _CLICKHOUSE_REPLICA.search(path) else ""
+        if warning:
+            message = warning.message
+        elif _CLICKHOUSE_REPLICA.search(path):
+            message = CLICKHOUSE_WRITE_WARNING
+        else:
+            return
         if message and message not in self.messages and len(self.messages) < MAX_WARNINGS:
             self.messages.append(message)
 

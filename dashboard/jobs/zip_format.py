@@ -287,7 +287,8 @@ class ZipReader:
                 continue
             path = name.removeprefix(prefix)
             if is_ignored(path):
-                self.ignored_count += not path.endswith("/")
+                if not path.endswith("/"):
+                    self.ignored_count += 1
             else:
                 self._add_entry(entry, path)
         if len(self._entries) == 1 and self._entries[""] is None:
