@@ -10,7 +10,7 @@ import asyncio
 from collections.abc import Callable, Iterable, Sequence
 from contextvars import ContextVar
 from functools import partial
-from typing import Any, Protocol
+from typing import Any, NamedTuple, Protocol
 
 from zkbridge.model.observations import format_address
 from zkbridge.model.transaction_size import expanded_auth_bytes
@@ -32,6 +32,7 @@ from zkbridge.zookeeper.requests import (
     DEFAULT_MAX_REQUEST_BYTES,
     REQUEST_HEADER_BYTES,
     CreateRequest,
+    DeleteRequest,
     Multi,
     SetAclRequest,
     SetDataRequest,
@@ -75,6 +76,19 @@ class Reply:
         self.zxid = zxid
 
 
+class UserWrite(NamedTuple):
+    """A transaction that Zooscope has made on behalf of a user.
+
+    Attributes:
+        changes: The kind of each change, as the history names it, and its path, which includes the chroot. The path of
+            a new sequential znode lacks its number.
+    """
+
+    user: str
+    zxid: int
+    changes: Sequence[tuple[str, str]]
+
+
 class Pacer(Protocol):
     """Limit the rate of reads."""
 
@@ -90,7 +104,7 @@ class CommandClient:
         get_status: Returns the connection status that the UI shows.
         servers: Returns the addresses of additional servers that the connect string may not list.
         tls: The TLS settings for connecting to any of the servers.
-        on_write: Called with the user and the zxid after each write on behalf of a user.
+        on_write: Called after each write on behalf of a user.
 
     Attributes:
         bulk: Reads many znodes, and raises `CommandError` on failure.
@@ -103,7 +117,7 @@ class CommandClient:
         clock: Callable[[], Ms],
         servers: Callable[[], Iterable[Address]] = tuple,
         tls: TlsContext | None = None,
-        on_write: Callable[[str, int], None] = lambda user, zxid: None,
+        on_write: Callable[[UserWrite], None] = lambda write: None,
         *,
         budget: ReadBudget | None = None,
         share: Share = Share.COMMON,
@@ -227,7 +241,7 @@ class CommandClient:
                 "Check the current state before you try again.",
             ) from None
         if user := CURRENT_USER.get():
-            self._on_write(user, reply.zxid)
+            self._on_write(UserWrite(user, reply.zxid, _list_changes(request, reply)))
         return reply
 
     async def check_request_size(self, request: ZooKeeperRequest) -> None:
@@ -352,6 +366,18 @@ def explain_failed_read(server: str, code: int) -> CommandError:
 
 def _operations(request: ZooKeeperRequest) -> Sequence[ZooKeeperRequest]:
     return request.ops if isinstance(request, Multi) else (request,)
+
+
+def _list_changes(request: ZooKeeperRequest, reply: Reply) -> list[tuple[str, str]]:
+    """Return `UserWrite.changes`. A multi that has failed has a zxid too, but has changed nothing."""
+    if isinstance(request, Multi) and any(reply.value):
+        return []
+    kinds = {CreateRequest: "created", SetDataRequest: "data", DeleteRequest: "deleted", SetAclRequest: "acl"}
+    return [
+        (kinds[type(operation)], operation.path)
+        for operation in _operations(request)
+        if isinstance(operation, CreateRequest | SetDataRequest | DeleteRequest | SetAclRequest)
+    ]
 
 
 def _reject_quota_write(request: ZooKeeperRequest) -> None:

@@ -25,6 +25,7 @@ from zkbridge.protocol.groups import format_application
 from zkbridge.protocol.prefixes import covers
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.context import Context
+from zkbridge.zookeeper.command_client import UserWrite
 
 MAX_USER_WRITES = 1_000
 _ROUNDING_ERROR_MS = 0.1
@@ -82,8 +83,8 @@ class ChangeWatcher:
         self._subtrees = keep(self._subtrees, recursive=True)
         self._prefixes = tuple({rule.path for rule in rules})
 
-    def attribute_to_user(self, user: str, zxid: int) -> None:
-        self._user_writes.append((format_hex(zxid), user))
+    def attribute_to_user(self, write: UserWrite) -> None:
+        self._user_writes.append((format_hex(write.zxid), write.user))
 
     def find_latest(self, rule: Rule, now_ms: Ms) -> Occurrence | None:
         watched = (self._subtrees if rule.recursive else self._znodes).get(rule.path)

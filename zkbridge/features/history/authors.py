@@ -2,15 +2,29 @@
 
 from __future__ import annotations
 
+from collections import OrderedDict
 from collections.abc import Callable
+from typing import NamedTuple
 
 import msgspec
 
 from zkbridge.features.history.messages import Row, SessionEvent
 from zkbridge.model.observations import OWN_SESSION_NAME, format_hex
 from zkbridge.model.transactions import Transaction
+from zkbridge.model.znode import join
+from zkbridge.protocol.base import Path
+from zkbridge.zookeeper.command_client import UserWrite
 
-MAX_USER_CHANGES = 10_000
+MAX_USER_TRANSACTIONS = 10_000
+MAX_USER_CHANGES = 50_000
+
+
+class _Series(NamedTuple):
+    """Transactions of one user with consecutive zxids, so that nobody else has written between them."""
+
+    user: str
+    session: int
+    first_zxid: int
 
 
 class Authors:
@@ -24,18 +38,28 @@ class Authors:
     def __init__(self, session_name: Callable[[str], str], describe_client: Callable[[int], tuple[str, str]]) -> None:
         self._session_name = session_name
         self._describe_client = describe_client
-        # Maps the zxid of each change made through Zooscope to the user and Zooscope's session.
-        self._user_changes: dict[int, tuple[str, int]] = {}
+        # The key is the zxid of a transaction that was made through Zooscope.
+        self._series: dict[int, _Series] = {}
+        # Maps the hash of a series, a kind and a path to the first zxid of such a change. Paths can be too long to keep.
+        self._user_changes: OrderedDict[int, int] = OrderedDict()
         self._own_sessions = set[int]()
 
-    def attribute_to_user(self, user: str, zxid: int, session: int) -> SessionEvent | None:
+    def attribute_to_user(self, write: UserWrite, session: int, chroot: Path) -> SessionEvent | None:
         """Note which user requested a transaction.
 
         If this is the first such transaction of ``session``, return an event that the caller must record.
         """
-        self._user_changes[zxid] = user, session
-        if len(self._user_changes) > MAX_USER_CHANGES:
-            del self._user_changes[next(iter(self._user_changes))]
+        user, zxid, changes = write
+        series = self._series.get(zxid - 1)
+        if series is None or (series.user, series.session) != (user, session):
+            series = _Series(user, session, zxid)
+        self._series[zxid] = series
+        if len(self._series) > MAX_USER_TRANSACTIONS:
+            del self._series[next(iter(self._series))]
+        for kind, path in changes:
+            self._user_changes.setdefault(hash((series, kind, path[len(chroot) :] or "/")), zxid)
+        while len(self._user_changes) > MAX_USER_CHANGES:
+            self._user_changes.popitem(last=False)
         if session in self._own_sessions:
             return None
         self._own_sessions.add(session)
@@ -44,6 +68,7 @@ class Authors:
         return SessionEvent(session, zxid, time_ms=0, closed=False, name=OWN_SESSION_NAME)
 
     def forget_user_changes(self) -> None:
+        self._series.clear()
         self._user_changes.clear()
 
     def get_address(self, session: int) -> str:
@@ -51,13 +76,26 @@ class Authors:
 
     def with_author(self, row: Row) -> Row:
         """Return the row with its author and session updated from the latest available information."""
-        author, session = self._user_changes.get(row.zxid, ("", row.session))
-        author = author or row.author
+        author, session = row.author, row.session
+        series = self._series.get(row.zxid)
+        if series and self._has_made(series, row):
+            author, session = series.user, series.session
         if not author and session:
             author = self._session_name(format_hex(session))
         if author == row.author and session == row.session:
             return row
         return msgspec.structs.replace(row, author=author, session=session)
+
+    def _has_made(self, series: _Series, row: Row) -> bool:
+        """Return whether the series that contains the row's zxid has made the row's change.
+
+        An estimated zxid is only an upper bound. For example, another client changes the ACL of /a at zxid 10, and a
+        user creates /b at zxid 11. If Zooscope then notices the new ACL, both rows have the zxid 11.
+        """
+        if row.is_exact:
+            return row.kind != "gap"
+        zxid = self._user_changes.get(hash((series, row.kind, join(row.parent, row.name))))
+        return zxid is not None and zxid <= row.zxid
 
     def build_session_event(self, transaction: Transaction) -> SessionEvent:
         client = ""

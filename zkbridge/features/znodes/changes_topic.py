@@ -75,11 +75,12 @@ class ChangeAuthors:
         if change.kind in ("children", "gap") or not zxid or zxid > self._last_zxid:
             return change
         writes = [*self._previous.get(change.path, ()), *self._current.get(change.path, ())]
-        matches = [write for write in writes if write.zxid == zxid]
-        if not matches and not change.is_zxid_exact:
-            # The change's zxid is only an upper bound, so use the latest earlier write of the same kind.
+        if change.is_zxid_exact:
+            matches = [write for write in writes if write.zxid == zxid]
+        else:
+            # The change's zxid is only an upper bound, so use the latest write of the same kind up to it.
             matches = [
-                write for write in writes if self._gap_end_zxid < write.zxid < zxid and write.kind == change.kind
+                write for write in writes if self._gap_end_zxid < write.zxid <= zxid and write.kind == change.kind
             ]
         if not matches:
             return change

@@ -141,3 +141,15 @@ def test_deletion_is_refused_on_a_cluster_that_hides_paths(
         refusal = cli.run(f"restore /app --at {moment} --delete -y")
     assert b"hides paths" in refusal.stderr
     assert (refusal.returncode, bool(zk.exists("/app/new"))) == (2, True)
+
+
+def test_user_is_the_author_of_only_their_own_changes(cli: Client, zk: KazooClient) -> None:
+    for number in range(1, 8):
+        zk.set_acls(f"/app/{number}", OPEN_ACL_UNSAFE)
+        cli.text(f"set /app/new-{number} value --create -y")
+        cli.text(f"acl get /app/{number}")
+    cli.text("acl set /app/8 world:anyone:cdrwa -y")
+    cli.text("rm /app/9 -y")
+    rows = [line.split("\t") for line in cli.text("history /app --recursive").splitlines()]
+    is_named = {path: author != "unknown" for _, kind, path, _, author, *_ in rows if kind in ("acl", "deleted")}
+    assert is_named == {f"/app/{number}": number >= 8 for number in range(1, 10)}

@@ -26,6 +26,7 @@ from zkbridge.protocol.znodes import Changes, Previews
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.services import Services
 from zkbridge.runtime.signals import log_exceptions
+from zkbridge.zookeeper.command_client import UserWrite
 
 # After users' writes have paused for this long, the displayed znodes are read without waiting for the next poll.
 WRITE_SETTLE_SECONDS = 0.2
@@ -145,7 +146,7 @@ class OnDemandTopics:
                     with log_exceptions("Cannot read a displayed znode"):
                         await self._refresh(view)
 
-    def _on_write(self, user: str, zxid: int) -> None:
+    def _on_write(self, write: UserWrite) -> None:
         if self._write_timer is not None:
             self._write_timer.cancel()
         if self._views:

@@ -42,6 +42,7 @@ from zkbridge.protocol.editing import OPEN_ACL, AclEntry
 from zkbridge.protocol.znodes import Change
 from zkbridge.storage.config import CHANGES_BUDGET_RATIO, HistoryConfig
 from zkbridge.storage.directory import StorageError
+from zkbridge.zookeeper.command_client import UserWrite
 
 
 class Harness:
@@ -177,7 +178,7 @@ async def test_buffered_changes_are_written_at_shutdown(tmp_path: Path) -> None:
     await until(harness.is_complete)
     harness.create("/b", 2, b"new", "0x7")
     harness.create("/secret", 3, b"sesame")
-    harness.recorder.attribute_to_user("ann", 2, 8)
+    harness.recorder.attribute_to_user(UserWrite("ann", 2, [("created", "/b")]), 8, "")
     assert ("b", b"new", "ann") in await harness.read_changes()
     sessions = (await harness.recorder.queries.read_sessions(ReadSessions())).sessions
     assert [(item.session, item.name, item.writes) for item in sessions] == [(8, "Zooscope", 1)], (
