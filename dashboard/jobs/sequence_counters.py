@@ -44,6 +44,8 @@ class _Parent:
     path: str
     target_counter: int
     source_counter: int = 0
+    # Whether the job creates this znode, or a child of it.
+    is_affected: bool = False
     has_children: bool = False
     highest_in_source: int = -1
     highest_in_target: int = -1
@@ -58,9 +60,11 @@ class SequenceCounterCheck:
     Args:
         parent: The parent of the job's destination. Its counter matters if the destination has a sequential name.
         counter: That parent's sequence counter.
+        only_affected: Ignore the parents that the job neither creates nor adds children to.
     """
 
-    def __init__(self, parent: str, counter: int) -> None:
+    def __init__(self, parent: str, counter: int, *, only_affected: bool = False) -> None:
+        self._only_affected = only_affected
         self._ancestors = [_Parent(parent, counter)]
         self._resets: list[CounterReset] = []
         self._reset_count = 0
@@ -75,13 +79,14 @@ class SequenceCounterCheck:
             parent.has_children = True
             if is_created:
                 parent.target_counter += 1
+                parent.is_affected = True
             if (number := get_sequence_number(posixpath.basename(path))) is not None:
                 parent.highest_in_source = max(parent.highest_in_source, number)
                 if will_exist:
                     parent.highest_in_target = max(parent.highest_in_target, number)
         if will_exist:
             target_counter = target.sequence_counter if target else 0
-            self._ancestors.append(_Parent(path, target_counter, source.sequence_counter))
+            self._ancestors.append(_Parent(path, target_counter, source.sequence_counter, is_affected=is_created))
 
     def finish(self) -> None:
         while self._ancestors:
@@ -89,6 +94,8 @@ class SequenceCounterCheck:
 
     def _close(self, parent: _Parent) -> None:
         """Check whether the counter of ``parent`` would be reset. Call this after adding all of its children."""
+        if self._only_affected and not parent.is_affected:
+            return
         if parent.has_children and parent.highest_in_source < 0:
             # None of the children is sequential. A childless znode is not skipped, because it may be an empty queue.
             return

@@ -429,6 +429,10 @@ class Transfer(SubtreeOperation):
         self._retained_extra_counts: Counter[SkipReason] = Counter()
 
     @property
+    def _is_restore(self) -> bool:
+        return isinstance(self._source, HistorySource)
+
+    @property
     def _stale_since(self) -> float | None:
         return self._source.stale_since if isinstance(self._source, FileSource) else None
 
@@ -439,7 +443,10 @@ class Transfer(SubtreeOperation):
             self._summary.inherited_from = self._parent.identity
         parent_path = parent_of(self._root) or "/"
         parent = await self._context.client.get_znode(parent_path)
-        counters = SequenceCounterCheck(parent_path, parent.sequence_counter if parent else 0)
+        # A copy can be meant to replace its source, so it also warns about a counter that was already too low.
+        counters = SequenceCounterCheck(
+            parent_path, parent.sequence_counter if parent else 0, only_affected=self._is_restore
+        )
         planner = Planner(self._rules, self._parent)
         with open_spool() as spool:
             async for source, target in self._iterate_pairs():
@@ -595,7 +602,7 @@ class Transfer(SubtreeOperation):
         point.
         """
         state: list[object] = [*decision.parent.identity] if decision.acl_origin == "inherit" else []
-        if isinstance(self._source, HistorySource):
+        if self._is_restore:
             acl = decision.znode.acl if decision.sets_acl else None
             # Mask the digests. The checksum is stored with the plan, and could otherwise be used to test guesses of a
             # password.

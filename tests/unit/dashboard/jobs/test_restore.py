@@ -343,3 +343,14 @@ async def test_frequent_znodes_come_last_and_may_keep_changing_if_left_out() -> 
     await job.run()
     values = {path: data for path, (data, *_) in tree.contents("/a").items()}
     assert values == {"": b"old", "/beat": b"later", "/gone-beat": b"old", "/job-0000000003": b"", "/z": b"old"}
+
+
+async def test_counter_warning_names_only_parents_that_are_created_or_get_children() -> None:
+    tree = make_tree("/a/refilled", "/a/untouched")
+    created, refilled, untouched = (
+        replace(ENTRY, path=f"/a/{name}", sequence_counter=9) for name in ("created", "refilled", "untouched")
+    )
+    item = replace(ENTRY, path="/a/refilled/job-0000000008")
+    tree.past = PastSubtreePage([ENTRY, created, refilled, item, untouched], "")
+    report = (await make_undo(tree).plan()).report
+    assert {reset["path"] for reset in report["counter_resets"]} == {"/a/created", "/a/refilled"}
