@@ -3,6 +3,7 @@
 import json
 import os
 import posixpath
+import re
 import signal
 import sys
 import tempfile
@@ -168,6 +169,23 @@ def _format_result(job: Json) -> str:
     return localize_times(" ".join(filter(None, (message, problem.get("message"), problem.get("hint")))))
 
 
+def list_facts(job: Json) -> list[str]:
+    """Split the message of a finished job into its sentences. A name such as "St. Louis" does not end one."""
+    message = localize_times(job["message"])
+    report = job["report"]
+    paths = [row["path"] for row in (*report["differences"], *report.get("counter_resets", ()))]
+    paths += [value for value in (job["path"], *job["parameters"].values()) if isinstance(value, str)]
+    names = {f"/{name}" for path in paths for name in path.split("/") if ". " in name and name in message}
+    patterns = [*map(re.escape, sorted(names, key=len, reverse=True)), r"(?<=\.) (?=[A-Z0-9/])"]
+    facts = []
+    start = 0
+    for match in re.finditer("|".join(patterns), message):
+        if match[0] == " ":
+            facts.append(message[start : match.start()])
+            start = match.end()
+    return [*facts, message[start:]]
+
+
 def review_and_run(api: Api, endpoint: str, request: Json, target: Znode, file: BinaryIO | None = None) -> None:
     """Run a job that changes ``target``: first as a dry run, and then for real if the user agrees."""
     dry_run = run(api, endpoint, request | {"dry_run": True}, file)
@@ -233,16 +251,17 @@ def _review(api: Api, dry_run: Json, target: Znode, diffs: ReportDiffs, apply: C
     elif obstacles:
         _write_preview(dry_run, diffs)
         _write_warnings(dry_run)
-        note(localize_times(dry_run["message"]))
+        note(*list_facts(dry_run))
         restore_offers.write_alternatives(api, dry_run)
     else:
         if flags.diff or not flags.yes:
             _write_preview(dry_run, diffs)
         _write_warnings(dry_run)
         restore_offers.write_alternatives(api, dry_run)
-        approve(target, dry_run, localize_times(dry_run["message"]))
+        approve(target, dry_run, *list_facts(dry_run))
         job = apply()
-        write_result(job, job["message"] if is_json() else localize_times(job["message"]))
+        lines = [job["message"]] if is_json() else list_facts(job)
+        write_result(job, *lines)
     if obstacles:
         raise JobError(" ".join(obstacles), dry_run)
     if counts.get("refused"):
@@ -265,7 +284,7 @@ def _write_report(job: Json, diffs: ReportDiffs) -> None:
     else:
         write_differences(job, sys.stdout)
         diffs.write(sys.stdout)
-        note(localize_times(job["message"]))
+        note(*list_facts(job))
     _write_warnings(job)
 
 
