@@ -97,6 +97,10 @@ class Difference(Message, frozen=True):
     source: bool = False
     # For a restore: whether an application keeps changing the znode. Such rows come last.
     frequent: bool = False
+    # For the dry run of a restore: whether a newer znode has had children, but has none now, like an idle lock or queue.
+    had_children: bool = False
+    # For the dry run of a restore: the last write of a znode that differs or would be deleted, in Unix ms.
+    mtime: int = 0
     # For the import of a last known state: the last write in the file and in the cluster, in Unix ms, or 0 if unknown.
     mtimes: list[int] = []
 

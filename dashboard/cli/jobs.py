@@ -307,12 +307,17 @@ def write_differences(job: Json, file: TextIO, limit: int = sys.maxsize, only: s
             root = job["path"] if row.get("source") else destination
             details = [DETAIL_LABELS.get(detail, detail) for detail in row.get("differs", ())]
             details += [name for name in ("source", "frequent") if row.get(name)]
+            if row.get("had_children"):
+                details.append(" had children (may be an idle lock or queue)")
+            if "mtime" in row:
+                details.append(f" written {format_zoned_time(row['mtime'], 'seconds')}")
             if "mtimes" in row:
                 in_file, in_cluster = (
                     format_zoned_time(time_ms) if time_ms else "at an unknown time" for time_ms in row["mtimes"]
                 )
                 details.append(f" written {in_file} in the file and {in_cluster} in the cluster")
-            rows.append((row["status"], posixpath.join(root, row["path"]) if row["path"] else root, ",".join(details)))
+            path = posixpath.join(root, row["path"]) if row["path"] else root
+            rows.append((row["status"], path, ",".join(details).lstrip()))
     Table("STATUS", "PATH", "DETAILS", file=file).write(rows)
     if len(rows) < (report["counts"][only] if only else counts.total() + report["truncated"]):
         note(f"Only {len(rows):,} znodes are listed.")

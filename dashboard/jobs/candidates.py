@@ -60,6 +60,7 @@ class Candidate:
     def __init__(self, root: ZnodeItem, spool: IO[bytes]) -> None:
         self.path = root.path
         self.czxid = root.czxid
+        self.is_drained = root.is_drained
         self.size = 0
         self.last_write_ms = 0
         self.has_frequent = False

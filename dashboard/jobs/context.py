@@ -409,8 +409,9 @@ MAX_LISTED_ACL_BYTES = 100_000
 
 MAX_TEXT_LENGTH = 2_000
 
-# A report lists its rows in these sections, in this order. "" stands for all other statuses. The znodes that change
-# often are listed after all others, in a second series of the same sections.
+# A report lists its rows in these sections, in this order. "" stands for all other statuses, and "idle-parent" for the
+# deletions of znodes that have had children. The znodes that change often are listed after all others, in a second
+# series of the same sections.
 _SECTIONS = {
     status: rank
     for rank, status in enumerate(
@@ -420,6 +421,7 @@ _SECTIONS = {
             "wider-acl",
             "exposed",
             "refused",
+            "idle-parent",
             "delete",
             "overwrite",
             "different",
@@ -469,6 +471,8 @@ class Report:
         listed: bool = True,
         is_source: bool = False,
         is_frequent: bool = False,
+        had_children: bool = False,
+        mtime_ms: int = 0,
         mtimes: Sequence[int] = (),
         revisions: Sequence[Revision | None] = (),
         acl: Sequence[AclEntry] | None = None,
@@ -476,6 +480,8 @@ class Report:
         """Count a znode and, if ``listed``, add its relative ``path`` to the differences.
 
         Args:
+            had_children: Whether the znode has had children, but has none now.
+            mtime_ms: When the znode at the destination was last written, or 0 to leave that out.
             revisions: The revision of the znode at the destination, and the revision of the znode that it is copied
                 from. Only `dashboard.jobs.row_values` uses them and ``acl``.
             acl: The ACL that would be written, which is empty if it is unavailable.
@@ -483,7 +489,7 @@ class Report:
         self.counts[status] += 1
         if not listed:
             return
-        rank = _get_rank(status, is_frequent=is_frequent)
+        rank = _get_rank(status, is_frequent=is_frequent, had_children=had_children)
         rows = self._sections[rank]
         if len(rows) == MAX_LISTED_DIFFERENCES or self._path_characters[rank] + len(path) > MAX_LISTED_PATH_BYTES:
             self._is_truncated = True
@@ -496,6 +502,10 @@ class Report:
             row["source"] = True
         if is_frequent:
             row["frequent"] = True
+        if had_children:
+            row["had_children"] = True
+        if mtime_ms:
+            row["mtime"] = mtime_ms
         if mtimes:
             row["mtimes"] = list(mtimes)
         if revisions:
@@ -549,13 +559,15 @@ class Report:
         return report | {"incomplete": True} if self.is_incomplete else report
 
 
-def _get_rank(status: str, *, is_frequent: bool) -> int:
-    rank = _SECTIONS.get(status, _SECTIONS[""])
+def _get_rank(status: str, *, is_frequent: bool, had_children: bool) -> int:
+    section = "idle-parent" if had_children and status == "delete" else status
+    rank = _SECTIONS.get(section, _SECTIONS[""])
     return rank + len(_SECTIONS) if is_frequent else rank
 
 
 def _build_row_key(row: dict[str, Any]) -> tuple[int, bool, str]:
-    return _get_rank(row["status"], is_frequent="frequent" in row), "source" in row, subtree.sort_key(row["path"])
+    rank = _get_rank(row["status"], is_frequent="frequent" in row, had_children="had_children" in row)
+    return rank, "source" in row, subtree.sort_key(row["path"])
 
 
 def shorten(text: str) -> str:

@@ -193,9 +193,17 @@ class SubtreeOperation(ABC):
         self._context.total = None if subtree_count.is_lower_bound else subtree_count.znodes
         return subtree_count
 
-    async def _plan_delete(self, side: Side, step: Step, *, is_frequent: bool = False) -> None:
+    async def _plan_delete(
+        self, side: Side, step: Step, *, is_frequent: bool = False, had_children: bool = False, mtime_ms: int = 0
+    ) -> None:
         self._report.add(
-            "delete", step.path, is_source=side.is_source, is_frequent=is_frequent, revisions=[step.revision]
+            "delete",
+            step.path,
+            is_source=side.is_source,
+            is_frequent=is_frequent,
+            had_children=had_children,
+            mtime_ms=mtime_ms,
+            revisions=[step.revision],
         )
         self._warnings.add(join_path(side.root, step.path))
         await self._deletes.add(step)

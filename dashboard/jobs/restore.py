@@ -12,12 +12,12 @@ from msgspec.structs import replace
 from typing_extensions import override
 
 from dashboard.core.ages import format_age
-from dashboard.jobs.candidates import SkipReason
+from dashboard.jobs.candidates import Candidate, SkipReason
 from dashboard.jobs.context import JobContext, JobFailedError, format_utc, format_znodes
 from dashboard.jobs.new_acls import Tally
 from dashboard.jobs.plan import Step
 from dashboard.jobs.sources import HistorySource
-from dashboard.jobs.subtree import ZnodeItem, is_unknown_acl, join_path, name_of, parent_of
+from dashboard.jobs.subtree import ZnodeItem, is_below, is_unknown_acl, join_path, name_of, parent_of
 from dashboard.jobs.transfer import MAX_NAMED_PATH_CHARACTERS, Decision, Transfer, TransferRules, find_differences
 from zkbridge.common.abbreviation import abbreviate
 from zkbridge.protocol.base import ErrorInfo
@@ -35,6 +35,11 @@ ARCHIVED_DATA_WARNING = (
     "This state is older than the complete history, and comes from the archive of rare changes. "
     "Some znodes may be missing from it, and periods without a recording may not be shown. If a znode is missing, "
     "look for it in the search for deleted znodes, and restore it separately."
+)
+
+LATER_WORK_WARNING = (
+    "If the application in this subtree has kept running, this also undoes its later work. Restore the smallest "
+    "subtree that contains the damage."
 )
 
 RESTORE_POINT_IS_AMBIGUOUS = ErrorInfo(
@@ -241,6 +246,8 @@ class Restore(Transfer):
         self._delete_conditions.is_in_gap = bool(self._restore_point.gaps)
         self._delete_conditions.is_recording = await self._context.client.count_unrestorable([]) is not None
         message = await super()._plan()
+        if self._is_in_place and self._warnings.has_application(self._root):
+            self._warnings.messages.append(LATER_WORK_WARNING)
         if source.has_restricted_data:
             self._warnings.messages.append(RESTRICTED_DATA_WARNING)
         if source.is_archived:
@@ -403,13 +410,35 @@ class Restore(Transfer):
             self._newer_count += extra.size
         may_delete = not reason and not self._delete_conditions.find_refusal()
         if self._delete_extra and may_delete:
-            for step in extra.iterate_steps():
-                await self._plan_delete(self._target, step, is_frequent=extra.has_frequent)
+            await self._plan_deletes(extra)
             return
-        self._report.add("extra", extra.path, [reason] if reason else [], is_frequent=extra.has_frequent)
+        self._report.add(
+            "extra",
+            extra.path,
+            [reason] if reason else [],
+            is_frequent=extra.has_frequent,
+            had_children=extra.is_drained,
+        )
         self._report.counts["extra"] += extra.size - 1
         if reason and self._delete_extra:
             self._retained_extra_counts[reason] += extra.size
+
+    async def _plan_deletes(self, extra: Candidate) -> None:
+        previous_path = extra.path
+        for step in extra.iterate_steps():
+            revision = step.revision
+            assert revision is not None
+            # Children precede their parent, and a znode's pzxid equals its czxid until it gets its first child.
+            is_leaf = not is_below(previous_path, step.path)
+            had_children = is_leaf and (revision.pzxid or 0) > revision.czxid
+            await self._plan_delete(
+                self._target,
+                step,
+                is_frequent=extra.has_frequent,
+                had_children=had_children,
+                mtime_ms=revision.mtime or 0,
+            )
+            previous_path = step.path
 
     @override
     async def _finish_deletes(self) -> None:

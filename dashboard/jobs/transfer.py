@@ -549,6 +549,7 @@ class Transfer(SubtreeOperation):
             decision.differs,
             is_frequent=znode.is_frequent,
             mtimes=mtimes,
+            mtime_ms=target.mtime_ms if target and self._is_restore else 0,
             revisions=[target.revision if target else None, znode.revision],
             acl=[] if status == "no-acl" or is_unknown_acl(acl) else acl,
         )

@@ -8,6 +8,7 @@ from typing import Any
 
 from dashboard.jobs.context import BridgeClient
 from zkbridge.protocol.groups import CLICKHOUSE_WRITE_WARNING, WriteWarning, find_write_warning
+from zkbridge.protocol.prefixes import covers
 
 MAX_WARNINGS = 10
 
@@ -41,6 +42,10 @@ class WriteWarningCheck:
             return
         if message and message not in self.messages and len(self.messages) < MAX_WARNINGS:
             self.messages.append(message)
+
+    def has_application(self, root: str) -> bool:
+        """Return whether an application that warns about writes has znodes in this subtree."""
+        return any(covers(root, warning.path) or covers(warning.path, root) for warning in self._known)
 
     def report(self) -> dict[str, Any]:
         return {"warnings": self.messages} if self.messages else {}

@@ -6,6 +6,7 @@ import type { Difference, Job, Report } from "../../api/endpoints";
 import { reportOutcome } from "../../api/outcomes";
 import { escapeInvisible, renderZnodePath } from "../../format/names";
 import { formatCount } from "../../format/numbers";
+import { formatTimeAgo } from "../../format/times";
 import { MISSING_VALUE_LABELS } from "../../format/znode_labels";
 import { AppComponent } from "../../ui/app_component";
 import { styles } from "../../ui/styles_directive";
@@ -271,6 +272,8 @@ export class JobReport extends AppComponent {
           ${renderRowLabel(row, fullPath)}
         </button>
         <small>${label}${details && `: ${details}`}</small>
+        ${difference.mtime ? this.renderWriteTime(difference.mtime) : nothing}
+        ${difference.had_children ? html`<p class="review-idle">Had children, so it may be an idle lock or queue.</p>` : nothing}
       </li>`;
     }
     return html`<li data-status=${status} style=${indent}>
@@ -279,6 +282,10 @@ export class JobReport extends AppComponent {
         ${this.renderLink(row, difference)} ${details ? html`<small>${details}</small>` : nothing}
       </li>
       ${this.expandedPath === path ? this.renderValueDiff(difference) : nothing}`;
+  }
+
+  private renderWriteTime(timeMs: number): TemplateResult {
+    return html`<small class="review-written">written ${formatTimeAgo(this.view.serverNow - timeMs)}</small>`;
   }
 
   /** Renders a row's label. A click expands a comparison of the two values if possible, or else opens the znode. */
@@ -370,16 +377,18 @@ function byPath(a: Difference, b: Difference): number {
 }
 
 /**
- * Splits a restore's rows into three sections: the znodes that it can change, the znodes that it cannot change, and the
- * znodes that change often. The user's answers and checkboxes never move a row to another section.
+ * Splits a restore's rows into four sections: the newer znodes that may be an idle lock or queue, the other znodes that
+ * it can change, those that it cannot change, and those that change often. The user's answers and checkboxes never move
+ * a row to another section.
  */
 function splitByRelevance(differences: readonly Difference[]): Difference[][] {
-  const getRank = ({ status, differs = [], frequent }: Difference): number => {
-    if (frequent) return 2;
+  const getRank = ({ status, differs = [], frequent, had_children: hadChildren }: Difference): number => {
+    if (frequent) return 3;
     const hasReason = (status === "skip" || status === "extra") && differs.some((reason) => reason !== "excluded");
-    return Number(hasReason || status === "unknown-acl");
+    if (hasReason || status === "unknown-acl") return 2;
+    return hadChildren ? 0 : 1;
   };
-  return [0, 1, 2].map((rank) => differences.filter((row) => getRank(row) === rank).toSorted(byPath));
+  return [0, 1, 2, 3].map((rank) => differences.filter((row) => getRank(row) === rank).toSorted(byPath));
 }
 
 /** Splits a report's differences into runs that are each sorted by path, and belong to one subtree. */
@@ -387,7 +396,10 @@ function splitIntoSections(differences: readonly Difference[]): Difference[][] {
   const sections: Record<string, Difference[]> = {};
   for (const difference of differences) {
     const { status, source = false, frequent = false } = difference;
-    (sections[`${SECTION_STATUSES.has(status) ? status : "other"} ${source} ${frequent}`] ??= []).push(difference);
+    const isIdleParent = status === "delete" && difference.had_children;
+    (sections[`${SECTION_STATUSES.has(status) ? status : "other"} ${source} ${frequent} ${isIdleParent}`] ??= []).push(
+      difference,
+    );
   }
   return Object.values(sections);
 }

@@ -4,18 +4,20 @@ from __future__ import annotations
 
 import re
 from typing import Any
+from unittest.mock import AsyncMock
 
 import msgspec
 import pytest
 from msgspec.structs import replace
 
 from dashboard.jobs.context import BridgeClient, JobFailedError
-from dashboard.jobs.restore import Restore
+from dashboard.jobs.restore import LATER_WORK_WARNING, Restore
 from dashboard.jobs.sources import HistorySource
 from dashboard.jobs.transfer import TransferRules
 from tests.unit.dashboard.jobs.fake_tree import FakeTree
 from tests.unit.dashboard.jobs.support import READ_ONLY, PlannedJob, failure_code
 from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, AclEntry, Operation, SubtreeEntry
+from zkbridge.protocol.groups import WriteWarning
 from zkbridge.protocol.history import FoundRestorePoint, FrequentChanges, PastSubtreePage, RestorePoint
 
 ENTRY = SubtreeEntry("/a", "persistent", 0, -1, "", "0x5", data=b"old", acl=list(OPEN_ACL))
@@ -354,3 +356,31 @@ async def test_counter_warning_names_only_parents_that_are_created_or_get_childr
     tree.past = PastSubtreePage([ENTRY, created, refilled, item, untouched], "")
     report = (await make_undo(tree).plan()).report
     assert {reset["path"] for reset in report["counter_resets"]} == {"/a/created", "/a/refilled"}
+
+
+async def test_idle_parent_is_the_first_deletion_and_rows_have_their_last_write() -> None:
+    tree = make_tree("/a/b/c", "/a/locks/job/holder")
+    await BridgeClient(tree).apply([Operation("delete", "/a/locks/job/holder", version=0)], atomic=True)
+    tree.set("/a", b"wrong")
+    for path, node in tree.nodes.items():
+        node.mtime_ms = len(path)
+    rows = (await make_undo(tree, delete_extra=True).plan()).report["differences"]
+    assert [(row["path"], "had_children" in row, row["mtime"]) for row in rows] == [
+        ("locks/job", True, 12),
+        ("b", False, 4),
+        ("b/c", False, 6),
+        ("locks", False, 8),
+        ("", False, 2),
+    ]
+
+
+@pytest.mark.parametrize(("path", "warnings"), [("/a/brokers/topics", [LATER_WORK_WARNING]), ("/other", [])])
+async def test_restore_warns_that_it_undoes_the_later_work_of_an_application(
+    monkeypatch: pytest.MonkeyPatch, path: str, warnings: list[str]
+) -> None:
+    monkeypatch.setattr(
+        BridgeClient, "list_write_warnings", AsyncMock(return_value=[WriteWarning(path, "unsafe", "No.")])
+    )
+    tree = make_tree()
+    tree.set("/a", b"later")
+    assert (await make_undo(tree).plan()).report.get("warnings", []) == warnings
