@@ -27,7 +27,7 @@ from dashboard.core import clusters, errors
 from dashboard.core.errors import RequestError
 from dashboard.core.json_encoder import PortableJsonEncoder
 from dashboard.live.access import AuthorizedHub, find_hub
-from dashboard.live.bridge_connection import CallError
+from dashboard.live.bridge_connection import BRIDGE_UNRESPONSIVE, CallError
 from zkbridge.protocol.base import ErrorInfo, Message
 from zkbridge.protocol.calls import VIEW, Command, ParamsT, ResultT
 
@@ -252,7 +252,4 @@ _RESULT_LOST = errors.make_error(
     "unknown",
     "The result was lost: the action may or may not have happened.",
     "Check the current state before you try again.",
-)
-BRIDGE_UNRESPONSIVE = errors.make_error(
-    "bridge-unavailable", "The bridge for this cluster did not respond.", "Try again shortly."
 )

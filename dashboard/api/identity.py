@@ -15,11 +15,12 @@ from msgspec import Meta, Struct
 from dashboard.accounts import identity_rate_limit, permissions
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import schemas
-from dashboard.api.actions import BRIDGE_UNRESPONSIVE, execute_action
+from dashboard.api.actions import execute_action
 from dashboard.api.routing import Router
 from dashboard.api.znodes import validate_path
 from dashboard.core import clusters
 from dashboard.core.errors import RequestError
+from dashboard.live.bridge_connection import BRIDGE_UNRESPONSIVE
 from zkbridge.protocol import calls
 from zkbridge.protocol.editing import IdentityChild, UseIdentity
 

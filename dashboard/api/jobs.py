@@ -97,7 +97,7 @@ class Difference(Message, frozen=True):
     source: bool = False
     # For a restore: whether an application keeps changing the znode. Such rows come last.
     frequent: bool = False
-    # For the dry run of a restore: whether a newer znode has had children, but has none now, like an idle lock or queue.
+    # For the dry run of a restore: whether a newer znode has had children but has none now, like an idle lock.
     had_children: bool = False
     # For the dry run of a restore: the last write of a znode that differs or would be deleted, in Unix ms.
     mtime: int = 0

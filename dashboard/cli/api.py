@@ -24,6 +24,9 @@ Json = dict[str, Any]
 # The web process waits up to 60 s for its slowest query.
 TIMEOUT = urllib3.Timeout(connect=10, read=90)
 
+# These endpoints change nothing, although they use POST.
+READ_ONLY_POSTS = ("/decode", "/jobs/diff", "/jobs/diff-file", "/jobs/diff-history")
+
 GUIDE = "'zooscope docs command-line'"
 
 
@@ -132,7 +135,9 @@ class Api:
             yield response
         except urllib3.exceptions.HTTPError as error:
             was_not_sent = isinstance(error, urllib3.exceptions.ConnectTimeoutError | urllib3.exceptions.SSLError)
-            hint = "" if method == "GET" or was_not_sent else "It is unknown whether the request took effect."
+            parameters = body if isinstance(body, dict) else query
+            is_read = method == "GET" or endpoint in READ_ONLY_POSTS or parameters.get("dry_run")
+            hint = "" if is_read or was_not_sent else "It is unknown whether the request took effect."
             raise ApiError("unknown", f"No response from {self.url}: {error.__cause__ or error}.", hint) from None
 
     def _parse_error(self, response: urllib3.BaseHTTPResponse) -> ApiError:

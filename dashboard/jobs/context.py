@@ -16,7 +16,7 @@ from dashboard.core.clusters import list_own_digest_prefixes
 from dashboard.jobs import subtree
 from dashboard.jobs.plan import PlanStorage
 from dashboard.jobs.subtree import ZnodeItem, has_parent
-from dashboard.live.bridge_connection import CallError
+from dashboard.live.bridge_connection import BRIDGE_UNRESPONSIVE, CallError
 from zkbridge.common.abbreviation import abbreviate
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import ErrorInfo
@@ -50,9 +50,9 @@ GROUPS_TIMEOUT_SECONDS = 5.0
 MAX_REQUEST_PATH_CHARACTERS = 400_000
 
 READ_RETRY_DELAY_SECONDS = 0.5
-# Reads are retried after these errors. A lost response ("unknown") is harmless for a read.
+# Reads are retried after these errors.
 _REJECTED_CODES = frozenset({"not-live", "no-quorum"})
-_TRANSIENT_CODES = _REJECTED_CODES | {"bridge-unavailable", "unknown"}
+_TRANSIENT_CODES = _REJECTED_CODES | {"bridge-unavailable"}
 
 
 class BridgeClient:
@@ -109,13 +109,13 @@ class BridgeClient:
 
     async def read_znode(self, path: str) -> ZnodeItem | None:
         """Return a znode with its data and unmasked ACL, or None. A user is waiting, so this is not retried."""
-        page = await self._hub.call(calls.SUBTREE_PAGE, ReadSubtreePage(path, depth=0))
+        page = await self._read_once(calls.SUBTREE_PAGE, ReadSubtreePage(path, depth=0))
         return next((subtree.from_entry(entry, path) for entry in page.entries if entry.path == path), None)
 
     async def read_past_znode(self, root: str, before: str, path: str) -> ZnodeItem | None:
         """Like `read_znode`, but return what a restore of ``root`` would find at the relative ``path``."""
         request = ReadPastSubtree(root, before, include_archive=True, only=subtree.join_path(root, path))
-        page = await self._hub.call(calls.HISTORY_SUBTREE, request)
+        page = await self._read_once(calls.HISTORY_SUBTREE, request)
         return next((subtree.from_entry(entry, root) for entry in page.entries), None)
 
     async def list_write_warnings(self) -> list[WriteWarning]:
@@ -299,6 +299,20 @@ class BridgeClient:
         self.has_written |= bool(result.done or result.lost)
         return result
 
+    async def _read_once(
+        self,
+        command: Command[ParamsT, ResultT],
+        params: ParamsT,
+        before_send: Callable[[], Awaitable[None]] | None = None,
+    ) -> ResultT:
+        try:
+            return await self._hub.call(command, params, before_send=before_send)
+        except CallError as error:
+            # A read changes nothing, so its outcome is never unknown.
+            if error.info.code == "unknown":
+                raise CallError(BRIDGE_UNRESPONSIVE) from None
+            raise
+
     async def _read(
         self,
         command: Command[ParamsT, ResultT],
@@ -311,7 +325,7 @@ class BridgeClient:
         retried_codes = _REJECTED_CODES if isinstance(params, ReadSubtreePage) and params.list_all else _TRANSIENT_CODES
         while True:
             try:
-                return await self._hub.call(command, params, before_send=before_send)
+                return await self._read_once(command, params, before_send)
             except CallError as error:
                 if error.info.code not in retried_codes or asyncio.get_running_loop().time() > deadline:
                     raise

@@ -10,6 +10,8 @@ def format_interruption_hint(kind: str, parameters: Mapping[str, object]) -> str
 
     The advice cannot name any znodes, because only the job's process knew which ones were unfinished.
     """
+    if kind == "subtree.diff" or parameters.get("dry_run"):
+        return "Nothing was changed. Try again."
     hint = "Check the current state before you retry."
     # This applies even if the job does not copy ACLs, because a new znode can inherit a restrictive ACL from its
     # parent.

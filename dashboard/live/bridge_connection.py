@@ -87,6 +87,11 @@ class _Rank(NamedTuple):
 _UNRANKED = _Rank(is_on_probation=False, up_since_ms=0)
 
 
+BRIDGE_UNRESPONSIVE = ErrorInfo(
+    "bridge-unavailable", "The bridge for this cluster did not respond.", "Try again shortly."
+)
+
+
 class CallError(RequestError):
     """A call to the bridge failed. If ``problem.code`` is "unknown", the call may still have taken effect."""
 

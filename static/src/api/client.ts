@@ -130,6 +130,17 @@ const ACTION_TIMEOUTS_MS: Readonly<Record<string, number>> = {
   "server.wipe": 55_000,
 };
 
+/** These endpoints change nothing, although they use POST. */
+const READ_ONLY_POSTS = new Set<string>([
+  "/api/decode",
+  "/api/encode",
+  "/api/ensemble/preview",
+  "/api/identity",
+  "/api/jobs/diff",
+  "/api/jobs/diff-file",
+  "/api/jobs/diff-history",
+] satisfies ApiPath<"POST">[]);
+
 const UNKNOWN_OUTCOME: ErrorInfo = {
   code: "unknown",
   message: "No response from the server.",
@@ -229,7 +240,7 @@ export class ApiClient {
   ): Promise<Outcome<Value>> {
     const { file: expectsFile, onProgress } = options;
     // A write that gets no response may still have been applied.
-    const noResponseError = method === "GET" ? NO_RESPONSE : UNKNOWN_OUTCOME;
+    const noResponseError = isRead(method, url, body) ? NO_RESPONSE : UNKNOWN_OUTCOME;
     let response: Response;
     try {
       response = await this.fetcher(clusterUrl(url), createRequestInit(method, body, options));
@@ -243,6 +254,14 @@ export class ApiClient {
     const blob = await download.blob().catch(() => null);
     return blob ? success({ file: blob, headers: response.headers } as Value) : failure(noResponseError);
   }
+}
+
+function isRead(method: HttpMethod, url: string, body: object = {}): boolean {
+  const [path = "", query] = url.split("?");
+  if (method === "GET" || READ_ONLY_POSTS.has(path)) return true;
+  if (path === "/api/alerts/test") return !("send" in body && body.send);
+  // If the body is a file, the parameters are in the query.
+  return "dry_run" in body ? body.dry_run === true : new URLSearchParams(query).get("dry_run") === "true";
 }
 
 function createRequestInit(method: HttpMethod, body: object | undefined, options: RequestOptions): RequestInit {

@@ -70,6 +70,17 @@ describe("ApiClient", () => {
     expect(sentRequests).toHaveLength(1);
   });
 
+  it("reports no unknown outcome for a dry run or another read", async () => {
+    const { client } = createClient(() => Promise.reject(new TypeError("network")));
+    const outcomes = await Promise.all([
+      client.request("POST", "/api/jobs/restore", { body: { path: "/a", dry_run: true } }),
+      client.request("POST", "/api/jobs/import", { query: { path: "/a", dry_run: true }, body: new Blob([]) }),
+      client.request("POST", "/api/jobs/diff", { body: { left: "/a", right: "/b" } }),
+      client.request("POST", "/api/jobs/restore", { body: { path: "/a", dry_run_id: "1" } }),
+    ]);
+    expect(outcomes.map(({ error }) => error?.code)).toEqual(["failed", "failed", "failed", "unknown"]);
+  });
+
   it.each([
     [502, "unknown"], // A proxy failed, possibly after it had forwarded the request.
     [403, "not-permitted"],

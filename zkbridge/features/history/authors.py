@@ -40,7 +40,7 @@ class Authors:
         self._describe_client = describe_client
         # The key is the zxid of a transaction that was made through Zooscope.
         self._series: dict[int, _Series] = {}
-        # Maps the hash of a series, a kind and a path to the first zxid of such a change. Paths can be too long to keep.
+        # Maps the hash of a series, a kind and a path to the first zxid of such a change. Paths can be very long.
         self._user_changes: OrderedDict[int, int] = OrderedDict()
         self._own_sessions = set[int]()
 

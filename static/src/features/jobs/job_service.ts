@@ -8,6 +8,9 @@ import type { PermissionStore } from "../../ui/permission_store";
 import type { ToastQueue } from "../../ui/toasts";
 import { getJobError, jobTitle, localizeTimes } from "./job_summary";
 
+/** Before a restore starts, the web server waits up to 60 s for a search of the history. */
+const RESTORE_TIMEOUT_MS = 65_000;
+
 declare module "../../ui/services" {
   interface Services {
     readonly jobs: JobService;
@@ -76,7 +79,10 @@ export class JobService extends Observable {
   }
 
   async start<Path extends JobPath>(path: Path, request: RequestOf<"POST", Path>): Promise<Outcome<JobResponse>> {
-    const outcome = await this.api.request<"POST", JobPath>("POST", path, request as RequestOf<"POST", JobPath>);
+    const outcome = await this.api.request<"POST", JobPath>("POST", path, {
+      ...(request as RequestOf<"POST", JobPath>),
+      ...(path === "/api/jobs/restore" ? { timeoutMs: RESTORE_TIMEOUT_MS } : {}),
+    });
     if (outcome.ok) {
       const { job } = outcome.value;
       this.startedJobCount += 1;

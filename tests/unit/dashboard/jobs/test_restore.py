@@ -14,8 +14,10 @@ from dashboard.jobs.context import BridgeClient, JobFailedError
 from dashboard.jobs.restore import LATER_WORK_WARNING, Restore
 from dashboard.jobs.sources import HistorySource
 from dashboard.jobs.transfer import TransferRules
+from dashboard.live.bridge_connection import CallError
 from tests.unit.dashboard.jobs.fake_tree import FakeTree
 from tests.unit.dashboard.jobs.support import READ_ONLY, PlannedJob, failure_code
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import OPEN_ACL, UNKNOWN_ACL, AclEntry, Operation, SubtreeEntry
 from zkbridge.protocol.groups import WriteWarning
 from zkbridge.protocol.history import FoundRestorePoint, FrequentChanges, PastSubtreePage, RestorePoint
@@ -384,3 +386,12 @@ async def test_restore_warns_that_it_undoes_the_later_work_of_an_application(
     tree = make_tree()
     tree.set("/a", b"later")
     assert (await make_undo(tree).plan()).report.get("warnings", []) == warnings
+
+
+async def test_dry_run_without_a_response_has_no_unknown_outcome(monkeypatch: pytest.MonkeyPatch) -> None:
+    tree = make_tree()
+    monkeypatch.setattr("dashboard.jobs.context.READ_RETRY_TIMEOUT_SECONDS", -1)
+    monkeypatch.setattr(tree, "respond", AsyncMock(side_effect=CallError(ErrorInfo("unknown", "Lost."))))
+    with pytest.raises(CallError) as error:
+        await make_undo(tree).plan()
+    assert error.value.info.code == "bridge-unavailable"
