@@ -16,6 +16,8 @@ MAX_CHANGES_PER_PAGE = 1_000
 # The number of paths and of authors that a `Burst` names.
 MAX_BURST_NAMES = 3
 
+MAX_BURST_PAUSE_MS = 10_000
+
 # A znode that is deleted within this time of its creation may be an item of a queue.
 SHORT_LIFETIME_MS = 60_000
 

@@ -22,7 +22,7 @@ from tests.support.cli import Client
 from tests.support.ensemble import RunningEnsemble
 from tests.support.recorded_acls import read_subtree, wait_for_acls
 from tests.support.trees import delete_subtree
-from zkbridge.features.history.restore_points import MAX_BURST_PAUSE_MS
+from zkbridge.protocol.history import MAX_BURST_PAUSE_MS
 
 pytestmark = pytest.mark.thorough
 

@@ -30,7 +30,7 @@ from zkbridge.features.history.messages import (
 from zkbridge.features.history.past_access import to_key, to_position
 from zkbridge.model.observations import format_hex
 from zkbridge.protocol.base import Path
-from zkbridge.protocol.history import SHORT_LIFETIME_MS
+from zkbridge.protocol.history import MAX_BURST_PAUSE_MS, SHORT_LIFETIME_MS
 
 # *Routine* changes, such as a heartbeat's writes or a queue's items, are left out of the bursts. They never pause, so
 # they would join all bursts into one. A parent's sequential children are one *family*, and its other children are
@@ -39,9 +39,12 @@ from zkbridge.protocol.history import SHORT_LIFETIME_MS
 # - a family's short-lived znodes are deleted, or its sequential znodes are created, in that many different seconds, or
 # - a family's non-sequential znodes are created in that many different minutes.
 # The first rule covers that znode's writes. The other two cover the family's creations, and its deletions of
-# short-lived znodes.
+# short-lived znodes, unless those were deleted with their parent.
 ROUTINE_COUNT = 10
 ROUTINE_PERIOD_MS = 600_000
+
+# On average, a recursive deletion needs less than this for each child. See `_CREATE_RECURSIVE_DELETIONS`.
+RECURSIVE_STEP_MS = 200
 
 MAX_RESULT_ROWS = 200_000
 MAX_RESULT_PATH_CHARACTERS = 20_000_000
@@ -53,7 +56,7 @@ _END_KEY = "sort_key(end_zxid, end_number)"
 # a name that ends in a timestamp of 13 digits.
 _IS_SEQUENTIAL = """(regexp_matches(name, '[0-9]{10}$')
     AND NOT regexp_matches(name, '(^|[^0-9])1[5-9][0-9]{11}$'))"""
-_FAMILY = f"hash(parent_hash, {_IS_SEQUENTIAL})"
+_FAMILY = "hash(parent_hash, is_sequential)"
 
 # There can be millions of rows, so the intermediate results have an `id` instead of a path.
 #
@@ -77,7 +80,9 @@ _CREATE_DELETIONS = f"""
 CREATE OR REPLACE TEMP TABLE deletions AS WITH {_COMMON_TABLES}, deleted AS NOT MATERIALIZED (
     FROM complete WHERE kind = 'deleted' AND {{coarse_filter}}
 )
-SELECT {{columns}} FROM (SELECT id, key, family: {_FAMILY}, time_ms FROM deleted) AS deletion ASOF LEFT JOIN (
+SELECT {{columns}} FROM (
+    SELECT id, key, parent_hash, path_hash, is_sequential: {_IS_SEQUENTIAL}, time_ms FROM deleted
+) AS deletion ASOF LEFT JOIN (
     SELECT id, created_key: key, created_ms: time_ms, is_ephemeral: {IS_EPHEMERAL} FROM subtree
     WHERE kind = 'created' AND {{coarse_filter}} AND path_hash >> 12 IN (SELECT DISTINCT path_hash >> 12 FROM deleted)
 ) AS creation ON deletion.id = creation.id AND key > created_key WHERE is_ephemeral IS NOT true
@@ -92,23 +97,56 @@ SELECT deletions.id, key, created_key, written, digest, missing FROM deletions A
 UNION ALL SELECT id, key, created_key, written, md5_number(data), missing FROM archived WHERE is_deleted
 """
 
+_DELETION_COLUMNS = "key, time_ms, created_ms, parent_hash, path_hash, is_sequential"
+
+_ALL_DELETIONS = f"""all_deletions AS NOT MATERIALIZED (
+    SELECT {_DELETION_COLUMNS} FROM deletions
+    UNION ALL SELECT key, end_ms, created_ms, parent_hash, path_hash, {_IS_SEQUENTIAL} FROM archived WHERE is_deleted
+)"""
+
+# Lists the deletions that belong to a recursive deletion of the znode's parent. ZooKeeper has no such operation, so
+# they differ from the work of a queue's consumer only in that the parent loses its children quickly. The recursive
+# deletion is taken to begin when the parent had the most children, less one for each `RECURSIVE_STEP_MS` since then.
+#
+# For example, a queue holds 20 items, and loses them within 0.1 s. Its consumer deleted another item 0.6 s earlier.
+# Going back to that deletion would gain one child and cost three. An item that arrives during the 0.1 s costs only one.
+_CREATE_RECURSIVE_DELETIONS = f"""
+CREATE OR REPLACE TEMP TABLE recursive_deletions AS WITH {_COMMON_TABLES}, {_ALL_DELETIONS}, parents AS MATERIALIZED (
+    SELECT parent_hash: path_hash, end_key: key, end_ms: time_ms, period: time_ms // {ROUTINE_PERIOD_MS}
+    FROM all_deletions WHERE path_hash IN (SELECT DISTINCT parent_hash FROM all_deletions)
+), children AS MATERIALIZED (
+    SELECT key, time_ms, created_ms, end_key, end_ms FROM (
+        FROM all_deletions SEMI JOIN (SELECT parent_hash, period: unnest([period - 1, period]) FROM parents) AS near
+        ON all_deletions.parent_hash = near.parent_hash AND time_ms // {ROUTINE_PERIOD_MS} = period
+    ) AS child ASOF JOIN parents ON child.parent_hash = parents.parent_hash AND key < end_key
+), sizes AS (
+    SELECT *, child_count: sum(step) OVER (PARTITION BY end_key ORDER BY time_ms DESC) FROM (
+        SELECT end_key, end_ms, time_ms, step: 1 FROM children
+        UNION ALL SELECT end_key, end_ms, created_ms, -1 FROM children
+    )
+), starts AS (
+    SELECT end_key, start_ms: arg_max(time_ms, child_count * {RECURSIVE_STEP_MS} - (end_ms - time_ms)) FROM sizes
+    WHERE step = 1 GROUP BY end_key HAVING min(end_ms - time_ms) <= {MAX_BURST_PAUSE_MS}
+)
+SELECT key FROM children JOIN starts USING (end_key) WHERE time_ms >= start_ms
+"""
+
 # Selects the changes that a restore can undo, newest first. `source` identifies the znode or the family whose changes
 # may be routine. Three kinds of rows are left out:
 # - The rows of the baseline, because they are not changes.
 # - Creations in the archive, because a restore from the archive cannot delete znodes.
 # - An ACL change that makes a znode readable again, because the state just before it is unknown.
 _SELECT_UNDOABLE = f"""
-WITH {_COMMON_TABLES}, removals AS NOT MATERIALIZED (
-    SELECT key, time_ms, source: if(time_ms - created_ms < {SHORT_LIFETIME_MS}, family, NULL) FROM (
-        SELECT key, time_ms, created_ms, family FROM deletions
-        UNION ALL SELECT key, end_ms, created_ms, {_FAMILY} FROM archived WHERE is_deleted
-    )
+WITH {_COMMON_TABLES}, {_ALL_DELETIONS}, removals AS NOT MATERIALIZED (
+    SELECT key, time_ms, source: if(
+        time_ms - created_ms < {SHORT_LIFETIME_MS} AND key NOT IN (FROM recursive_deletions), {_FAMILY}, NULL
+    ) FROM all_deletions
 ), writes AS NOT MATERIALIZED (
     SELECT key, time_ms, source: id FROM complete WHERE kind = 'data' AND {{coarse_filter}}
     UNION ALL SELECT key, end_ms, id FROM archived
     WHERE NOT is_deleted AND NOT (missing = 'overwritten' AND number >= {MIN_RECONCILED_NUMBER})
 ), creations AS MATERIALIZED (
-    SELECT key, time_ms, is_sequential: {_IS_SEQUENTIAL}, source: hash(parent_hash, is_sequential) FROM complete
+    SELECT key, time_ms, is_sequential: {_IS_SEQUENTIAL}, source: {_FAMILY} FROM complete
     WHERE kind = 'created' AND NOT {IS_EPHEMERAL}
 ), candidates AS NOT MATERIALIZED (
     SELECT *, is_listed: true FROM removals UNION ALL SELECT *, true FROM writes
@@ -136,11 +174,13 @@ WITH {_COMMON_TABLES}, removals AS NOT MATERIALIZED (
     ) AS access ON acl.id = access.id AND key > since_key WHERE is_unreadable IS NOT true AND NOT $only_routine
     ORDER BY key DESC LIMIT {MAX_RESULT_ROWS + 1}
 )
-SELECT path(parent, name), key, time_ms, kind, NULL, key IN (FROM last_routine), is_exact, author, session
-FROM complete WHERE key IN (FROM selected)
-UNION ALL SELECT path(parent, name), key, end_ms, if(is_deleted, 'deleted', 'data'), written,
-    key IN (FROM last_routine), end_is_exact, end_author, end_session
-FROM archived WHERE key IN (FROM selected) ORDER BY key DESC
+SELECT *, key IN (FROM last_routine), key IN (FROM recursive_deletions) FROM (
+    SELECT path(parent, name), key, time_ms, kind, written: NULL, is_exact, author, session
+    FROM complete WHERE key IN (FROM selected)
+    UNION ALL SELECT path(parent, name), key, end_ms, if(is_deleted, 'deleted', 'data'), written,
+        end_is_exact, end_author, end_session
+    FROM archived WHERE key IN (FROM selected)
+) ORDER BY key DESC
 """
 
 # Selects the deleted values that undoing the recursive delete at $first would not recover (`lost`). Each is paired
@@ -200,8 +240,8 @@ def date_change(database: duckdb.DuckDBPyConnection, position: Position) -> tupl
 
 
 def read_undoable(database: duckdb.DuckDBPyConnection, request: ReadUndoable) -> UndoableChanges:
-    create_deletions = _CREATE_DELETIONS.replace("{columns}", "key, time_ms, created_ms, family")
-    queries = [create_deletions, _SELECT_UNDOABLE]
+    create_deletions = _CREATE_DELETIONS.replace("{columns}", _DELETION_COLUMNS)
+    queries = [create_deletions, _CREATE_RECURSIVE_DELETIONS, _SELECT_UNDOABLE]
     records, is_truncated = _fetch(database, queries, request, only_routine=request.only_routine)
     changes = [
         UndoableChange(
@@ -211,12 +251,13 @@ def read_undoable(database: duckdb.DuckDBPyConnection, request: ReadUndoable) ->
             kind=kind,
             archived_write=None if written is None else to_position(written),
             is_routine=is_routine,
+            is_deleted_with_parent=is_deleted_with_parent,
             is_exact=is_exact,
             author=author or (f"session {format_hex(session)}" if session else ""),
         )
-        for path, key, time_ms, kind, written, is_routine, is_exact, author, session in records
+        for path, key, time_ms, kind, written, is_exact, author, session, is_routine, is_deleted_with_parent in records
     ]
-    return UndoableChanges(changes, is_truncated)
+    return UndoableChanges(changes, is_truncated, request.since_ms)
 
 
 def read_deleted_values(database: duckdb.DuckDBPyConnection, request: ReadDeletedValues) -> DeletedValues:

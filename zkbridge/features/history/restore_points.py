@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import AsyncGenerator, Iterable
-from contextlib import aclosing
+from collections.abc import Iterable
 from itertools import islice
 
 from zkbridge.common.abbreviation import abbreviate
 from zkbridge.features.history import messages
+from zkbridge.features.history.bursts import split_into_bursts
 from zkbridge.features.history.change_ids import find_before, format_change_id, format_position
 from zkbridge.features.history.change_queries import ChangeQueries
 from zkbridge.features.history.messages import (
@@ -29,6 +29,7 @@ from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Path
 from zkbridge.protocol.history import (
     MAX_BURST_NAMES,
+    MAX_BURST_PAUSE_MS,
     Burst,
     FindRestorePoint,
     FoundRestorePoint,
@@ -37,8 +38,6 @@ from zkbridge.protocol.history import (
 )
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.storage.config import DAY_MS
-
-MAX_BURST_PAUSE_MS = 10_000
 
 # To find the start of the burst that precedes a restore point, the search goes back at most this far.
 BURST_SEARCH_MS = 3_600_000
@@ -82,21 +81,23 @@ class RestorePointCommands:
         validate_recorded_path(path)
         if request.before or request.at is not None:
             return await self._describe(request)
-        warnings = set() if await self._recheck(path) else {UNCHECKED_ACLS_WARNING}
+        warnings = [] if await self._recheck(path) else [UNCHECKED_ACLS_WARNING]
         cursor = await find_before(self._history, request.bursts_before)
         if not cursor and (restore_point := await self._find_clean_deletion(path)):
             return FoundRestorePoint(restore_point)
-        page: list[Burst] = []
         # Every page is computed from the newest change backward, and the bursts of earlier pages are skipped. Starting
         # at the cursor would give different bursts, because whether a change is routine also depends on later changes.
-        async with aclosing(self._iterate_bursts(ReadUndoable(path), warnings)) as bursts:
-            async for changes in bursts:
-                if cursor and changes[-1].position >= cursor:
-                    continue
-                if len(page) == BURSTS_PER_PAGE:
-                    return FoundRestorePoint(bursts=page, has_earlier_bursts=True, warnings=sorted(warnings))
-                page.append(await self._build_burst(path, changes))
-        return FoundRestorePoint(bursts=page, warnings=sorted(warnings))
+        result = await self._history.read_undoable(ReadUndoable(path))
+        bursts = _list_bursts(path, result)
+        if cursor:
+            bursts = [changes for changes in bursts if changes[0].position < cursor]
+        page = [await self._build_burst(path, changes) for changes in bursts[:BURSTS_PER_PAGE]]
+        has_earlier_bursts = len(bursts) > len(page)
+        if any(change.is_routine for change in result.changes):
+            warnings.append(ROUTINE_WARNING)
+        if result.is_truncated and not has_earlier_bursts:
+            warnings.append(TRUNCATED_WARNING)
+        return FoundRestorePoint(bursts=page, has_earlier_bursts=has_earlier_bursts, warnings=warnings)
 
     async def _describe(self, request: FindRestorePoint) -> FoundRestorePoint:
         path = request.path
@@ -106,11 +107,11 @@ class RestorePointCommands:
         if past.first is None:
             return FoundRestorePoint()
         query = ReadUndoable(path, past.time_ms - BURST_SEARCH_MS, past.first)
-        async with aclosing(self._iterate_bursts(query, set())) as bursts:
-            changes = await anext(bursts, None)
         burst = None
-        if changes and past.time_ms - changes[-1].time_ms <= MAX_BURST_PAUSE_MS:
-            burst = await self._build_burst(path, changes)
+        for changes in _list_bursts(path, await self._history.read_undoable(query)):
+            if past.time_ms - changes[-1].time_ms <= MAX_BURST_PAUSE_MS:
+                burst = await self._build_burst(path, changes)
+                break
         zxid, number = past.first
         after = (zxid, number - 1) if number else (zxid - 1, GAP_NUMBER)
         undone = await self._history.read(ReadChanges(path, recursive=True, after=after, limit=1, include_data=False))
@@ -185,32 +186,12 @@ class RestorePointCommands:
         writes = [(value.path, write) for value in result.values for write in (value.write, value.equal_write) if write]
         return not await self._access.find_restricted(writes)
 
-    async def _iterate_bursts(self, query: ReadUndoable, warnings: set[str]) -> AsyncGenerator[list[UndoableChange]]:
-        """Yield the bursts whose start is known, newest first. Add to ``warnings`` if changes are left out."""
-        run: list[UndoableChange] = []
-        result = await self._history.read_undoable(query)
-        for change in result.changes:
-            if change.is_routine:
-                warnings.add(ROUTINE_WARNING)
-                continue
-            if run and run[-1].time_ms - change.time_ms > MAX_BURST_PAUSE_MS:
-                for burst in reversed(_split_run(reversed(run), query.path)):
-                    yield burst
-                run = []
-            run.append(change)
-        searched_since_ms = run[-1].time_ms if run and result.is_truncated else query.since_ms
-        for burst in reversed(_split_run(reversed(run), query.path)):
-            if burst[0].time_ms - searched_since_ms > MAX_BURST_PAUSE_MS:
-                yield burst
-        if result.is_truncated:
-            warnings.add(TRUNCATED_WARNING)
-
     async def _build_burst(self, path: Path, changes: list[UndoableChange]) -> Burst:
         counts = Counter(change.kind for change in changes)
         authors = dict.fromkeys(change.author for change in changes)
         named_authors = _list_first(filter(None, authors))
         return Burst(
-            before=await self._find_transaction_start(path, changes[0]),
+            before=await self._find_burst_start(path, changes),
             at=changes[0].time_ms,
             until=changes[-1].time_ms,
             deleted=counts["deleted"],
@@ -221,6 +202,19 @@ class RestorePointCommands:
             authors=named_authors,
             has_other_authors=len(authors) > len(named_authors),
         )
+
+    async def _find_burst_start(self, path: Path, changes: list[UndoableChange]) -> str:
+        """Return a ``before`` that goes back to the burst's first transaction, and no further."""
+        before = await self._find_transaction_start(path, changes[0])
+        zxid = changes[0].position[0]
+        if any((change.kind, change.path, change.position[0]) == ("deleted", path, zxid) for change in changes):
+            # The ID of the root's deletion stands for all the deletions that lead up to it. If the root was a draining
+            # queue, those go back minutes, and the burst does not count them.
+            position = await find_before(self._history, before)
+            past = await self._history.read_restore_point(messages.ReadRestorePoint(path, position))
+            if past.first and past.first[0] < zxid:
+                return format_position(zxid - 1, GAP_NUMBER)
+        return before
 
     async def _find_transaction_start(self, path: Path, change: UndoableChange) -> str:
         """Return the ID of the subtree's first change that is known to be in the same transaction as ``change``.
@@ -249,39 +243,16 @@ class RestorePointCommands:
         return format_change_id(row)
 
 
-def _split_run(run: Iterable[UndoableChange], root: Path) -> list[list[UndoableChange]]:
-    """Divide changes without a long pause into bursts. The changes and the bursts are oldest first.
-
-    A creation is added to the current burst. Any other change starts a new burst, unless it comes within
-    `MAX_BURST_PAUSE_MS` of the last change that was not a creation. If /a is created and then overwritten, there are
-    thus two bursts, and a user can restore the state between them, which has the first value of /a.
-    """
-    bursts: list[list[UndoableChange]] = [[]]
-    open_until_ms = 0
-    for change in run:
-        if change.kind != "created":
-            if change.time_ms > open_until_ms:
-                bursts.append(_pop_transaction(bursts[-1], change))
-            open_until_ms = change.time_ms + MAX_BURST_PAUSE_MS
-        bursts[-1].append(change)
-    # Drop a burst that begins with the creation of the root, because before it there is nothing to restore.
-    return [burst for burst in bursts if burst and (burst[0].kind, burst[0].path) != ("created", root)]
-
-
-def _pop_transaction(burst: list[UndoableChange], change: UndoableChange) -> list[UndoableChange]:
-    """Remove and return the last changes of ``burst``, as far as they are known to share a transaction with ``change``.
-
-    See `RestorePointCommands._find_transaction_start`.
-    """
-    start = len(burst)
-    for index in reversed(range(len(burst))) if change.kind != "acl" else ():
-        if burst[index].position[0] != change.position[0]:
-            break
-        if burst[index].is_exact:
-            start = index
-    transaction = burst[start:]
-    del burst[start:]
-    return transaction
+def _list_bursts(root: Path, result: messages.UndoableChanges) -> list[list[UndoableChange]]:
+    """Return the bursts whose start is known, newest first."""
+    since_ms = result.changes[-1].time_ms if result.is_truncated else result.since_ms
+    bursts = []
+    for changes in split_into_bursts(change for change in reversed(result.changes) if not change.is_routine):
+        first = changes[0]
+        # Before the creation of the root, there is nothing to restore.
+        if first.time_ms - since_ms > MAX_BURST_PAUSE_MS and (first.kind, first.path) != ("created", root):
+            bursts.append(changes)
+    return bursts[::-1]
 
 
 def _list_first(names: Iterable[str]) -> list[str]:

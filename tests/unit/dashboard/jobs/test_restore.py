@@ -395,3 +395,13 @@ async def test_dry_run_without_a_response_has_no_unknown_outcome(monkeypatch: py
     with pytest.raises(CallError) as error:
         await make_undo(tree).plan()
     assert error.value.info.code == "bridge-unavailable"
+
+
+@pytest.mark.parametrize("is_recreated", [False, True])
+async def test_items_that_were_deleted_with_their_parent_are_not_left_out(is_recreated: bool) -> None:
+    tree = make_tree("/a/queue") if is_recreated else make_tree()
+    paths = ["/a", "/a/queue", "/a/queue/job-0000000001"]
+    tree.past = PastSubtreePage([replace(ENTRY, path=path) for path in paths], "")
+    found = FoundRestorePoint(POINT, frequent=FrequentChanges([], ["/a/queue/job-0000000009"]))
+    await make_undo(tree, found=found, exclude_frequent=True).run()
+    assert tree.list_subtree("/a") == paths

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from msgspec.structs import replace
 
 from tests.support.simulated_history import SimulatedHistory
 from tests.unit.zkbridge.features.history.support import create_commands, read_directly
@@ -42,6 +43,17 @@ class History(SimulatedHistory):
         for path in reversed(paths):
             self.write("deleted", path, **fields)
         self.running_ms += pause_ms
+
+    def produce(self, items: list[str], parent: str = "/x/queue") -> None:
+        items.append(f"{parent}/item-{self.zxid:010}")
+        self.write("created", items[-1], b"job")
+
+    def run_queue(self, items: list[str], length: int, seconds: int, parent: str = "/x/queue") -> None:
+        for _ in range(seconds):
+            self.produce(items, parent)
+            if len(items) > length:
+                self.write("deleted", items.pop(0))
+            self.running_ms += 1_000
 
     async def find(self, *existing: str, **request: Any) -> FoundRestorePoint:
         async def recheck(paths: Collection[str]) -> bool:
@@ -335,3 +347,70 @@ def test_page_of_a_past_subtree_counts_paths_and_acls(history: History, name: st
     page = history.store.reader.read_subtree(ReadSubtree("/x", (history.zxid + 1, 0)))
     assert page.has_more
     assert 1_000 < len(page.znodes) < PAGE_DATA_BYTES / 2_900
+
+
+@pytest.mark.parametrize("is_archived", [False, True])
+@pytest.mark.parametrize("has_arrival", [False, True])
+@pytest.mark.parametrize("length", [20, 70])
+async def test_burst_starts_where_the_deletion_of_a_queue_began(
+    history: History, length: int, has_arrival: bool, is_archived: bool
+) -> None:
+    items: list[str] = []
+    history.write("created", "/x/queue", b"")
+    history.run_queue(items, length, 120)
+    expected, started_ms = {*PATHS, "/x/queue", *items}, history.now_ms
+    for index, item in enumerate(items):
+        history.delete(item, pause_ms=20)
+        if has_arrival and index == 10:
+            history.produce(items)
+    history.delete("/x/queue")
+    if is_archived:
+        history.evict()
+    burst = (await history.find("/x")).bursts[0]
+    assert (burst.at, burst.deleted) == (started_ms, len(items) + 1)
+    assert set(await history.read(burst.before)) == expected
+
+
+async def test_purged_backlog_has_a_row(history: History) -> None:
+    items: list[str] = []
+    history.run_queue(items, 200, 200)
+    history.delete(*reversed(items))
+    (burst,) = (await history.find("/x")).bursts
+    assert set(await history.read(burst.before)) == {*PATHS, *items}
+
+
+@pytest.mark.parametrize("is_one_transaction", [False, True])
+async def test_burst_beside_a_draining_queue_goes_back_only_as_far_as_it_says(
+    history: History, is_one_transaction: bool
+) -> None:
+    items: list[str] = []
+    for _ in range(40):
+        history.produce(items, "/x")
+    for item in items:
+        history.delete(item, pause_ms=1_000)
+    history.delete(*PATHS)
+    if is_one_transaction:
+        history.rows[-3:] = [replace(row, zxid=history.zxid, number=n) for n, row in enumerate(history.rows[-3:])]
+    (burst,) = (await history.find("/x")).bursts
+    assert (burst.deleted, await history.read(burst.before)) == (3, GOOD)
+    assert (await history.find(before=burst.before)).restore_point.at == burst.at
+
+
+async def test_slow_queue_does_not_absorb_edits_or_another_deletion(history: History) -> None:
+    items: list[str] = []
+    history.run_queue(items, 70, 100)
+    for kind, data in (("data", b"better"), ("data", b"wrong"), ("deleted", None)):
+        history.write(kind, "/x/a", data)
+        history.run_queue(items, 70, 30)
+    bursts = (await history.find("/x")).bursts
+    assert [(burst.deleted, burst.overwritten) for burst in bursts] == [(1, 0), (0, 1), (0, 1), (120, 0)]
+    assert (await history.read(bursts[1].before))["/x/a"] == b"better"
+
+
+async def test_slow_writers_do_not_absorb_a_deletion(history: History) -> None:
+    for number in range(240):
+        history.write("data", f"/x/worker-{number % 24}", b"")
+        history.running_ms += 5_000
+        if number == 200:
+            history.delete("/x/a", "/x/b", pause_ms=0)
+    assert [(burst.deleted, burst.overwritten) for burst in (await history.find("/x")).bursts] == [(2, 0), (0, 240)]

@@ -1,0 +1,81 @@
+"""Divide changes into bursts, which are the rows that a user chooses a restore point from.
+
+A *series* is changes of one type that are at most `MAX_BURST_PAUSE_MS` apart. Only that type extends it, so that steady
+traffic cannot absorb an accident of another type. A *burst* is the series that begin together. For example:
+
+    10:00 to 11:00  A consumer deletes an item every second.   The first burst.
+    10:20:00        A deploy overwrites /a.                    The second burst.
+    10:20:01        It deletes /b, and creates /c.             Also the second burst.
+
+Bursts can therefore overlap. They are ordered by their first change.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from enum import IntEnum, auto
+
+from zkbridge.features.history.messages import UndoableChange
+from zkbridge.model.znode import name_of
+from zkbridge.protocol.history import MAX_BURST_PAUSE_MS
+from zkbridge.protocol.znodes import get_sequence_number
+
+
+class _ChangeType(IntEnum):
+    """A transaction has the highest type of its changes."""
+
+    CREATION = auto()
+    ITEM_DELETION = auto()
+    WRITE = auto()
+    DELETION = auto()
+
+
+def split_into_bursts(changes: Iterable[UndoableChange]) -> list[list[UndoableChange]]:
+    """Return the changes of each burst. The changes and the bursts are oldest first."""
+    bursts: list[list[UndoableChange]] = []
+    # The burst of each type's latest series, and the time until which a change extends that series.
+    series: dict[_ChangeType, tuple[list[UndoableChange], int]] = {}
+    # Until this time, a new series joins the latest burst.
+    joinable_until_ms = 0
+    for transaction in _iterate_transactions(changes):
+        change_type = max(map(_classify, transaction))
+        time_ms = transaction[0].time_ms
+        burst, open_until_ms = series.get(change_type, ([], -1))
+        if time_ms > open_until_ms:
+            if not bursts or time_ms > joinable_until_ms:
+                bursts.append([])
+                # Nothing joins a burst of creations. If /a is created and then overwritten, a user can thus restore
+                # the state between the two, which has the first value of /a.
+                if change_type is not _ChangeType.CREATION:
+                    joinable_until_ms = time_ms + MAX_BURST_PAUSE_MS
+                    series.pop(_ChangeType.CREATION, None)
+            burst = bursts[-1]
+        burst.extend(transaction)
+        series[change_type] = burst, transaction[-1].time_ms + MAX_BURST_PAUSE_MS
+    return bursts
+
+
+def _classify(change: UndoableChange) -> _ChangeType:
+    if change.kind == "created":
+        return _ChangeType.CREATION
+    if change.kind != "deleted":
+        return _ChangeType.WRITE
+    if change.is_deleted_with_parent or get_sequence_number(name_of(change.path)) is None:
+        return _ChangeType.DELETION
+    return _ChangeType.ITEM_DELETION
+
+
+def _iterate_transactions(changes: Iterable[UndoableChange]) -> Iterator[list[UndoableChange]]:
+    """Group the changes that are known to share a transaction. See `RestorePointCommands._find_transaction_start`."""
+    transaction: list[UndoableChange] = []
+    for change in changes:
+        if transaction and not _shares_transaction(transaction[0], change):
+            yield transaction
+            transaction = []
+        transaction.append(change)
+    if transaction:
+        yield transaction
+
+
+def _shares_transaction(first: UndoableChange, later: UndoableChange) -> bool:
+    return first.is_exact and first.position[0] == later.position[0] and later.kind != "acl"
