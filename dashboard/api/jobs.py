@@ -164,7 +164,7 @@ class Report(Message, frozen=True):
     # For a restore: the moment that it goes back to, or else the bursts of changes to choose from, newest first.
     restore_point: RestorePoint | None = None
     bursts: list[Burst] = []
-    # Whether there is another page. To get it, send the last burst's `before` as `bursts_before`.
+    # Whether there may be another page. To get it, send the last burst's `before` as `bursts_before`.
     has_earlier_bursts: bool = False
     # For a restore: the number of znodes that differ and change often, whether or not they are left out.
     # It is absent if there are too many such znodes to mark them all.
@@ -654,6 +654,9 @@ async def _find_restore_point(request: ApiRequest, body: RestoreRequest) -> Foun
     )
     if found.restore_point or found.bursts:
         return found
+    if body.bursts_before:
+        message = f"Zooscope found no earlier burst of changes in {body.path}."
+        raise RequestError(errors.make_error("invalid-state", message, " ".join(found.warnings)))
     if found.warnings:
         message = f"Zooscope cannot tell which change to undo in {body.path}."
         raise RequestError(errors.make_error("invalid-state", message, " ".join(found.warnings)))

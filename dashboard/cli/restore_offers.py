@@ -84,7 +84,7 @@ def _write_bursts(api: Api, dry_run: Json) -> None:
             note(f"   {format_command(api, dry_run, before=burst['before'])}")
     if report.get("has_earlier_bursts"):
         command = format_command(api, dry_run, bursts_before=report["bursts"][-1]["before"])
-        note(f"There are earlier bursts. To list them, {'answer 0 or ' if can_ask() else ''}run: {command}")
+        note(f"There may be earlier bursts. To list them, {'answer 0 or ' if can_ask() else ''}run: {command}")
     for warning in report.get("warnings", ()):
         note(f"Warning: {warning}")
     note("The restore goes back to before the burst that you choose, and so to before all later bursts too.")

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import duckdb
+from msgspec.structs import replace
 
 from zkbridge.features.history.change_tables import (
     DENIES_ACCESS,
@@ -46,6 +47,10 @@ ROUTINE_PERIOD_MS = 600_000
 # On average, a recursive deletion needs less than this for each child. See `_CREATE_RECURSIVE_DELETIONS`.
 RECURSIVE_STEP_MS = 200
 
+# A subtree's *recent* changes are at least this many, and cover at least this many periods.
+RECENT_ROWS = 200_000
+RECENT_PERIODS = 6
+
 MAX_RESULT_ROWS = 200_000
 MAX_RESULT_PATH_CHARACTERS = 20_000_000
 
@@ -64,7 +69,7 @@ _FAMILY = "hash(parent_hash, is_sequential)"
 # The filter is therefore not part of these tables, and the queries apply it only where nothing else excludes the rows.
 _COMMON_TABLES = f"""
 subtree AS NOT MATERIALIZED (
-    SELECT *, id: hash(path_hash, name), key: {_KEY} FROM changes WHERE kind <> 'gap' AND {IN_SUBTREE}
+    SELECT *, id: hash(path_hash, name), key: {_KEY} FROM changes WHERE kind <> 'gap' AND ($path = '/' OR {IN_SUBTREE})
 ), complete AS NOT MATERIALIZED (
     FROM subtree WHERE zxid > $horizon AND time_ms >= $since AND key < $before AND access = ''
         AND (time_ms >= $start OR number < {MIN_RECONCILED_NUMBER})
@@ -199,6 +204,15 @@ SELECT path(parent, name), written, equal FROM (
 ) JOIN pairs USING (key)
 """
 
+# Selects the time at which the subtree's recent changes begin, or 0 if all of its changes are recent.
+_SELECT_RECENT_START = f"""
+SELECT coalesce(max(period), 0) * {ROUTINE_PERIOD_MS} FROM (
+    SELECT period: time_ms // {ROUTINE_PERIOD_MS} FROM changes WHERE $path = '/' OR {IN_SUBTREE} GROUP BY period
+    WINDOW newer AS (ORDER BY period DESC)
+    QUALIFY sum(count(*)) OVER newer > $rows AND row_number() OVER newer > {RECENT_PERIODS}
+)
+"""
+
 # Selects every change that is still known. That includes a change that remains only as the end of an archived version.
 _KNOWN_CHANGES = """(
     SELECT zxid, number, time_ms, since_ms FROM changes WHERE {where}
@@ -240,6 +254,12 @@ def date_change(database: duckdb.DuckDBPyConnection, position: Position) -> tupl
 
 
 def read_undoable(database: duckdb.DuckDBPyConnection, request: ReadUndoable) -> UndoableChanges:
+    since_ms = request.since_ms
+    if request.only_recent:
+        values = bind_path(request.path) | {"rows": RECENT_ROWS}
+        since_ms = max(since_ms, database.execute(_SELECT_RECENT_START, values).fetchall()[0][0])
+        # Whether a change is routine also depends on the period before it.
+        request = replace(request, since_ms=since_ms - ROUTINE_PERIOD_MS)
     create_deletions = _CREATE_DELETIONS.replace("{columns}", _DELETION_COLUMNS)
     queries = [create_deletions, _CREATE_RECURSIVE_DELETIONS, _SELECT_UNDOABLE]
     records, is_truncated = _fetch(database, queries, request, only_routine=request.only_routine)
@@ -257,7 +277,7 @@ def read_undoable(database: duckdb.DuckDBPyConnection, request: ReadUndoable) ->
         )
         for path, key, time_ms, kind, written, is_exact, author, session, is_routine, is_deleted_with_parent in records
     ]
-    return UndoableChanges(changes, is_truncated, request.since_ms)
+    return UndoableChanges(changes, is_truncated, since_ms)
 
 
 def read_deleted_values(database: duckdb.DuckDBPyConnection, request: ReadDeletedValues) -> DeletedValues:

@@ -87,12 +87,16 @@ class RestorePointCommands:
             return FoundRestorePoint(restore_point)
         # Every page is computed from the newest change backward, and the bursts of earlier pages are skipped. Starting
         # at the cursor would give different bursts, because whether a change is routine also depends on later changes.
-        result = await self._history.read_undoable(ReadUndoable(path))
+        result = await self._history.read_undoable(ReadUndoable(path, only_recent=not cursor))
         bursts = _list_bursts(path, result)
+        # In a busy subtree, the first page has only the recent bursts, unless there are none.
+        if result.since_ms and not bursts:
+            result = await self._history.read_undoable(ReadUndoable(path))
+            bursts = _list_bursts(path, result)
         if cursor:
             bursts = [changes for changes in bursts if changes[0].position < cursor]
         page = [await self._build_burst(path, changes) for changes in bursts[:BURSTS_PER_PAGE]]
-        has_earlier_bursts = len(bursts) > len(page)
+        has_earlier_bursts = len(bursts) > len(page) or result.since_ms > 0
         if any(change.is_routine for change in result.changes):
             warnings.append(ROUTINE_WARNING)
         if result.is_truncated and not has_earlier_bursts:
@@ -245,7 +249,9 @@ class RestorePointCommands:
 
 def _list_bursts(root: Path, result: messages.UndoableChanges) -> list[list[UndoableChange]]:
     """Return the bursts whose start is known, newest first."""
-    since_ms = result.changes[-1].time_ms if result.is_truncated else result.since_ms
+    since_ms = result.since_ms
+    if result.is_truncated:
+        since_ms = max(since_ms, result.changes[-1].time_ms)
     bursts = []
     for changes in split_into_bursts(change for change in reversed(result.changes) if not change.is_routine):
         first = changes[0]

@@ -414,3 +414,18 @@ async def test_slow_writers_do_not_absorb_a_deletion(history: History) -> None:
         if number == 200:
             history.delete("/x/a", "/x/b", pause_ms=0)
     assert [(burst.deleted, burst.overwritten) for burst in (await history.find("/x")).bursts] == [(2, 0), (0, 240)]
+
+
+async def test_first_page_of_a_busy_subtree_has_only_recent_bursts_if_there_are_any(
+    history: History, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(restore_point_reader, "RECENT_ROWS", 10)
+    history.delete("/x/a")
+    for _ in range(240):
+        history.write("data", "/x", b"beat")
+        history.running_ms += 30_000
+    (old,) = (await history.find("/x")).bursts
+    history.delete("/x/b")
+    first = await history.find("/x")
+    assert ([burst.paths for burst in first.bursts], first.has_earlier_bursts) == ([["/x/b"]], True)
+    assert (await history.find("/x", bursts_before=first.bursts[0].before)).bursts == [old]
