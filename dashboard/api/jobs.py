@@ -65,7 +65,7 @@ from zkbridge.common.clusters import Cluster
 from zkbridge.protocol import calls, prefixes
 from zkbridge.protocol.base import ErrorInfo, Message, Request, UnixMs, ZnodePath
 from zkbridge.protocol.editing import AclEntry, ReadZnode
-from zkbridge.protocol.history import Burst, ChangeId, FindRestorePoint, FoundRestorePoint, RestorePoint
+from zkbridge.protocol.history import Burst, ChangeId, FindRestorePoint, FoundRestorePoint, RestoreContext, RestorePoint
 from zkbridge.protocol.status import Status
 from zkbridge.protocol.topics import MAX_PATH_DEPTH, InvalidTopicError
 
@@ -166,6 +166,8 @@ class Report(Message, frozen=True):
     bursts: list[Burst] = []
     # Whether there may be another page. To get it, send the last burst's `before` as `bursts_before`.
     has_earlier_bursts: bool = False
+    # For the dry run of a restore: the changes just before `restore_point`, which stay.
+    context: RestoreContext | None = None
     # For a restore: the number of znodes that differ and change often, whether or not they are left out.
     # It is absent if there are too many such znodes to mark them all.
     frequent_count: int = 0
@@ -329,6 +331,8 @@ class RestoreRequest(TransferRequest, frozen=True, kw_only=True):
     delete_extra: bool = False
     # Without `before` and `at`, list the bursts that precede the one with this `before`.
     bursts_before: ChangeId = ""
+    # Without `before` and `at`, list the bursts even after a clean deletion.
+    list_bursts: bool = False
     # What to do with recorded ACLs that were replaced at an unknown time. 'ignore' treats them as unknown.
     uncertain_acls: UncertainAcls = "fail"
 
@@ -613,7 +617,7 @@ async def restore(request: ApiRequest, body: RestoreRequest) -> JobResponse:
         before = body.before if body.before and body.at is None else reviewed
     is_before_loss = found.restore_point is not None and await has_lost_data(request, found.restore_point.at)
     parameters = {name: value for name, value in msgspec.structs.asdict(body).items() if value is not None}
-    del parameters["dry_run_id"], parameters["list_all"], parameters["bursts_before"]
+    del parameters["dry_run_id"], parameters["list_all"], parameters["bursts_before"], parameters["list_bursts"]
 
     def create_work(context: JobContext) -> Transfer:
         source = HistorySource(context.client, body.path, before, acl=body.acl)
@@ -650,7 +654,9 @@ async def _find_restore_point(request: ApiRequest, body: RestoreRequest) -> Foun
                 return archived
         raise
     found = await actions.query_bridge(
-        request, calls.HISTORY_RESTORE_POINT, FindRestorePoint(body.path, before, body.at, body.bursts_before)
+        request,
+        calls.HISTORY_RESTORE_POINT,
+        FindRestorePoint(body.path, before, body.at, body.bursts_before, body.list_bursts),
     )
     if found.restore_point or found.bursts:
         return found

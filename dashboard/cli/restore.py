@@ -13,6 +13,7 @@ from dashboard.cli.output import announce_cluster
 @options.znode
 @options.at
 @click.option("--before", metavar="ID", help="Use the state just before the change with this ID or zxid.")
+@click.option("--list-bursts", is_flag=True, help="List the bursts of changes even after a clean deletion.")
 @click.option("--bursts-before", metavar="ID", help="List the bursts that precede the one with this ID.")
 @click.option("--delete", "delete_extra", is_flag=True, help="Delete the znodes that were created after that state.")
 @click.option("--to", metavar="PATH", help="Write the subtree to this path instead.")

@@ -27,9 +27,24 @@ _OPTION_DEFAULTS = {
     "uncertain_acls": "fail",
 }
 
-_FLAGS = {"expose_data": "--expose-data", "exclude_frequent": "--exclude-frequent", "delete_extra": "--delete"}
+_FLAGS = {
+    "expose_data": "--expose-data",
+    "exclude_frequent": "--exclude-frequent",
+    "delete_extra": "--delete",
+    "list_bursts": "--list-bursts",
+}
 
 _BURST_NOUNS = {"deleted": "deletion", "overwritten": "overwrite", "acls": "ACL change", "created": "creation"}
+
+_GROUP_WORDS = {
+    "data": ("write", "to"),
+    "acl": ("ACL change", "of"),
+    "created": ("creation", "under"),
+    "deleted": ("deletion", "under"),
+}
+
+# Without --diff, a review lists this many groups of the changes before its restore point.
+CONTEXT_LINES = 5
 
 
 def format_command(api: Api, job: Json, **changes: object) -> str:
@@ -86,9 +101,30 @@ def _write_bursts(api: Api, dry_run: Json) -> None:
         command = format_command(api, dry_run, bursts_before=report["bursts"][-1]["before"])
         note(f"There may be earlier bursts. To list them, {'answer 0 or ' if can_ask() else ''}run: {command}")
     for warning in report.get("warnings", ()):
-        note(f"Warning: {warning}")
+        note(f"Warning: {localize_times(warning)}")
     note("The restore goes back to before the burst that you choose, and so to before all later bursts too.")
     note("To enter a time instead, use --at.")
+
+
+def _write_context(api: Api, dry_run: Json) -> None:
+    report = dry_run["report"]
+    groups = report["context"]["groups"]
+    minute = f"the minute before {format_zoned_time(report['restore_point']['at'])}"
+    note(f"These changes from {minute} stay:" if groups else f"No changes were recorded in {minute}.")
+    shown = groups if get_flags().diff else groups[:CONTEXT_LINES]
+    for group in shown:
+        noun, preposition = _GROUP_WORDS[group["kind"]]
+        line = f"{format_count(group['count'], noun)} {preposition} {group['path']}"
+        if group["previous_count"]:
+            line += f" ({group['previous_count']:,} in the previous minute)"
+        note(f"  {format_zoned_time(group['at'])}  {line}  --before {group['before']}")
+    if len(groups) > len(shown):
+        note(f"  For {format_count(len(groups) - len(shown), 'more line')}, add --diff.")
+    for omission in report["context"]["omissions"]:
+        note(f"  {localize_times(omission)}")
+    if groups:
+        note(f"To undo a line too, use its ID: {format_command(api, dry_run, before='ID')}")
+    note(f"To choose another point: {format_command(api, dry_run, before='', list_bursts=True)}")
 
 
 def write_alternatives(api: Api, dry_run: Json) -> None:
@@ -96,6 +132,8 @@ def write_alternatives(api: Api, dry_run: Json) -> None:
     report = dry_run.get("report", {})
     if "bursts" in report:
         _write_bursts(api, dry_run)
+    if "context" in report:
+        _write_context(api, dry_run)
     if burst := report.get("restore_point", {}).get("burst"):
         note(f"Warning: These changes happened just before that time, and will not be undone: {format_burst(burst)}.")
         note(f"If they were part of the accident, run: {format_command(api, dry_run, before=burst['before'])}")

@@ -446,7 +446,7 @@ _SECTIONS = {
     )
 }
 
-_DRY_RUN_FIELDS = ("plan", "acls", "summary", "remarks", "differing_count", "inherited_acls", "frequent")
+_DRY_RUN_FIELDS = ("plan", "acls", "summary", "remarks", "differing_count", "inherited_acls", "frequent", "context")
 
 # If a report must be cut, the first rows of every section are chosen before any others, up to this many. A long section
 # therefore cannot push the later sections out of the report.

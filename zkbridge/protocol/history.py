@@ -18,6 +18,9 @@ MAX_BURST_NAMES = 3
 
 MAX_BURST_PAUSE_MS = 10_000
 
+# A review shows the changes of this period before its restore point. Messages call it a minute.
+CONTEXT_MS = 60_000
+
 # A znode that is deleted within this time of its creation may be an item of a queue.
 SHORT_LIFETIME_MS = 60_000
 
@@ -223,6 +226,8 @@ class FindRestorePoint(Request, frozen=True):
     at: UnixMs | None = None
     bursts_before: ChangeId = ""
     """List the bursts that precede the one with this ``before``."""
+    list_bursts: bool = False
+    """List the bursts even after a clean deletion."""
 
 
 class Burst(Message, frozen=True):
@@ -256,6 +261,30 @@ class RestorePoint(Message, frozen=True):
     """The zxid of the subtree's first recorded change from this moment on. Empty if there is none."""
 
 
+class ChangeGroup(Message, frozen=True):
+    """The writes or ACL changes of the znode ``path``, or the creations or deletions of its children."""
+
+    path: str
+    """A long path is abbreviated."""
+    kind: Literal["created", "data", "deleted", "acl"]
+    count: int
+    previous_count: int
+    """The number of such changes that were recorded in the minute before."""
+    at: Ms
+    """The time of the first change."""
+    before: str
+    """The restore point before the transaction of the first change."""
+
+
+class RestoreContext(Message, frozen=True):
+    """The changes in the minute before a restore point, apart from those of ephemeral znodes. They are not undone."""
+
+    groups: list[ChangeGroup]
+    """The most unusual come first."""
+    omissions: list[str]
+    """One sentence for each reason why changes may be missing."""
+
+
 class FrequentChanges(Message, frozen=True):
     """The znodes that an application has kept changing after a restore point."""
 
@@ -275,6 +304,7 @@ class FoundRestorePoint(Message, frozen=True):
     frequent: FrequentChanges = FrequentChanges()
     warnings: list[str] = []
     """What the search for ``bursts`` has left out."""
+    context: RestoreContext | None = None
 
 
 class ReadTopic(ReadValues, frozen=True):

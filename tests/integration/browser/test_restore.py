@@ -78,12 +78,36 @@ def test_deletion_in_two_steps_is_found_from_the_search(operator: Page, client: 
     assert read_subtree(client, root) == original
 
 
+def test_context_shows_the_bad_values_before_a_deletion(operator: Page, client: KazooClient, root: str) -> None:
+    original = read_subtree(client, root)
+    for number in range(8):
+        client.set(f"{root}/{number}", b"wrong")
+    time.sleep(MAX_BURST_PAUSE_MS / 1000 + 1)
+    client.delete(root, recursive=True)
+
+    operator.open(znode_url(root)).button("Restore to before this…").click()
+    dialog = operator.find("dialog[open]")
+    lines = dialog.get_by_role("region", name="Changes that stay").get_by_role("listitem")
+    expect(lines).to_have_count(5)
+    expect(lines.first).to_contain_text(f"1 write to {root}/0")
+    assert find_accessibility_violations(operator, "dialog[open]") == []
+    dialog.get_by_role("button", name="Choose another point").click()
+    dialog.get_by_role("button", name="21 deletions").click()
+    dialog.get_by_role("button", name="Show 5 more").click()
+    expect(lines).to_have_count(10)
+    lines.first.get_by_role("button").click()
+    expect(lines).to_have_count(2)  # Only the creations are left.
+    dialog.get_by_role("button", name="Restore 21 znodes").click()
+    expect(dialog).to_contain_text("Restored 21 of 21 znodes")
+    assert read_subtree(client, root) == original
+
+
 def test_counter_is_kept_by_choice(operator: Page, client: KazooClient, root: str) -> None:
     client.delete(f"{root}/1")
     for value in range(1001, 1013):
         client.set(f"{root}/2", b"%d" % value)
     dialog = choose_action(operator, root, "Restore…")
-    expect(dialog).to_contain_text("Changes that repeat often")
+    expect(dialog).to_contain_text(f"repeated changes of {root}/2")
     dialog.get_by_role("button", name="1 deletion").click()
     expect(dialog.locator(".report li").last).to_contain_text("changes often")
     dialog.get_by_role("button", name=f"{root}/2").click()

@@ -91,6 +91,12 @@ class ChangeQueries:
     async def read_deleted_values(self, request: messages.ReadDeletedValues) -> messages.DeletedValues:
         return await self._query(request, messages.DeletedValues, SLOW_QUERY_TIMEOUT_SECONDS)
 
+    async def read_context(self, request: messages.ReadContext) -> messages.PastContext:
+        return await self._query(request, messages.PastContext, SLOW_QUERY_TIMEOUT_SECONDS)
+
+    async def read_unreadable_periods(self, request: messages.ReadUnreadablePeriods) -> messages.UnreadablePeriods:
+        return await self._query(request, messages.UnreadablePeriods, SLOW_QUERY_TIMEOUT_SECONDS)
+
     async def read_latest(self, paths: Collection[Path], value_paths: Collection[Path]) -> dict[Path, RecordedState]:
         """Read the last recorded state of znodes. Only those in ``value_paths`` include their value."""
         response = await self._query(

@@ -22,7 +22,10 @@ from zkbridge.features.history.messages import (
     MIN_RECONCILED_NUMBER,
     DeletedValue,
     DeletedValues,
+    PastChangeGroup,
+    PastContext,
     Position,
+    ReadContext,
     ReadDeletedValues,
     ReadUndoable,
     UndoableChange,
@@ -31,7 +34,7 @@ from zkbridge.features.history.messages import (
 from zkbridge.features.history.past_access import to_key, to_position
 from zkbridge.model.observations import format_hex
 from zkbridge.protocol.base import Path
-from zkbridge.protocol.history import MAX_BURST_PAUSE_MS, SHORT_LIFETIME_MS
+from zkbridge.protocol.history import CONTEXT_MS, MAX_BURST_PAUSE_MS, SHORT_LIFETIME_MS
 
 # *Routine* changes, such as a heartbeat's writes or a queue's items, are left out of the bursts. They never pause, so
 # they would join all bursts into one. A parent's sequential children are one *family*, and its other children are
@@ -50,6 +53,10 @@ RECURSIVE_STEP_MS = 200
 # A subtree's *recent* changes are at least this many, and cover at least this many periods.
 RECENT_ROWS = 200_000
 RECENT_PERIODS = 6
+
+# The changes before a restore point are compared with those of this period before them.
+CONTEXT_BASELINE_MS = 300_000
+MAX_CONTEXT_GROUPS = 500
 
 MAX_RESULT_ROWS = 200_000
 MAX_RESULT_PATH_CHARACTERS = 20_000_000
@@ -165,13 +172,13 @@ WITH {_COMMON_TABLES}, {_ALL_DELETIONS}, removals AS NOT MATERIALIZED (
         ) GROUP BY ALL HAVING count(*) >= {ROUTINE_COUNT}
     )
 ), last_routine AS MATERIALIZED (
-    SELECT max(key) FROM candidates
+    SELECT key: max(key), routine_count: count(*) FROM candidates
     SEMI JOIN routine ON candidates.source = routine.source AND time_ms // {ROUTINE_PERIOD_MS} = period GROUP BY source
 ), selected AS MATERIALIZED (
     SELECT key FROM candidates
     ANTI JOIN routine ON candidates.source = routine.source AND time_ms // {ROUTINE_PERIOD_MS} = period
     WHERE is_listed AND NOT $only_routine
-    UNION ALL FROM last_routine
+    UNION ALL SELECT key FROM last_routine
     UNION ALL SELECT key FROM (SELECT id, key FROM complete WHERE kind = 'acl' AND {{coarse_filter}}) AS acl
     ASOF LEFT JOIN (
         SELECT id, since_key: key, is_unreadable: {DENIES_ACCESS} FROM subtree
@@ -179,13 +186,13 @@ WITH {_COMMON_TABLES}, {_ALL_DELETIONS}, removals AS NOT MATERIALIZED (
     ) AS access ON acl.id = access.id AND key > since_key WHERE is_unreadable IS NOT true AND NOT $only_routine
     ORDER BY key DESC LIMIT {MAX_RESULT_ROWS + 1}
 )
-SELECT *, key IN (FROM last_routine), key IN (FROM recursive_deletions) FROM (
+SELECT listed.*, coalesce(routine_count, 0), key IN (FROM recursive_deletions) FROM (
     SELECT path(parent, name), key, time_ms, kind, written: NULL, is_exact, author, session
     FROM complete WHERE key IN (FROM selected)
     UNION ALL SELECT path(parent, name), key, end_ms, if(is_deleted, 'deleted', 'data'), written,
         end_is_exact, end_author, end_session
     FROM archived WHERE key IN (FROM selected)
-) ORDER BY key DESC
+) AS listed LEFT JOIN last_routine USING (key) ORDER BY key DESC
 """
 
 # Selects the deleted values that undoing the recursive delete at $first would not recover (`lost`). Each is paired
@@ -202,6 +209,32 @@ WITH {_COMMON_TABLES}, pairs AS (
 SELECT path(parent, name), written, equal FROM (
     SELECT parent, name, key FROM complete WHERE kind = 'deleted' UNION ALL SELECT parent, name, key FROM archived
 ) JOIN pairs USING (key)
+"""
+
+# Groups the changes from the time $minute until a restore point. Only the order is a guess: first come the groups whose
+# count has risen by the largest factor, so that one bad write precedes a heartbeat that went from 58 to 61 writes. If
+# the history has only just begun, a heartbeat is new too, but it takes longer than most accidents.
+_SELECT_CONTEXT = f"""
+WITH {_COMMON_TABLES}, candidates AS NOT MATERIALIZED (
+    FROM complete WHERE NOT {IS_EPHEMERAL}
+), lasting AS (
+    SELECT parent, name, kind, key, time_ms, writes FROM candidates ASOF LEFT JOIN (
+        SELECT id, created_key: key, is_ephemeral: {IS_EPHEMERAL} FROM subtree
+        WHERE kind = 'created' AND path_hash IN (SELECT path_hash FROM candidates)
+    ) AS creation ON candidates.id = creation.id AND key >= created_key WHERE is_ephemeral IS NOT true
+    UNION ALL SELECT parent, name, if(is_deleted, 'deleted', 'data'), key, end_ms, 1 FROM archived
+), weighted AS (
+    SELECT path: if(kind IN ('data', 'acl'), path(parent, name), parent), kind, key, time_ms,
+        weight: if(kind = 'data', greatest(writes, 1), 1), is_shown: time_ms >= $minute
+    FROM lasting WHERE key < $first OR kind = 'data'
+)
+SELECT path, kind, total: sum(weight) FILTER (is_shown),
+    coalesce(sum(weight) FILTER (NOT is_shown AND time_ms >= $minute - {CONTEXT_MS}), 0),
+    first_ms: min(time_ms) FILTER (is_shown), first_key: least(min(key) FILTER (is_shown), $first)
+FROM weighted GROUP BY path, kind HAVING total > 0
+ORDER BY (sum(weight) - total) / (total + 1), kind = 'created', (max(time_ms) - first_ms) // {MAX_BURST_PAUSE_MS},
+    first_key, path
+LIMIT {MAX_CONTEXT_GROUPS + 1}
 """
 
 # Selects the time at which the subtree's recent changes begin, or 0 if all of its changes are recent.
@@ -270,14 +303,27 @@ def read_undoable(database: duckdb.DuckDBPyConnection, request: ReadUndoable) ->
             time_ms=time_ms,
             kind=kind,
             archived_write=None if written is None else to_position(written),
-            is_routine=is_routine,
-            is_deleted_with_parent=is_deleted_with_parent,
+            routine_count=routine_count,
+            is_deleted_with_parent=with_parent,
             is_exact=is_exact,
             author=author or (f"session {format_hex(session)}" if session else ""),
         )
-        for path, key, time_ms, kind, written, is_exact, author, session, is_routine, is_deleted_with_parent in records
+        for path, key, time_ms, kind, written, is_exact, author, session, routine_count, with_parent in records
     ]
     return UndoableChanges(changes, is_truncated, since_ms)
+
+
+def read_context(database: duckdb.DuckDBPyConnection, request: ReadContext) -> PastContext:
+    minute_ms = request.time_ms - CONTEXT_MS
+    scope = ReadUndoable(request.path, minute_ms - CONTEXT_BASELINE_MS, request.last)
+    records, _ = _fetch(database, [_SELECT_CONTEXT], scope, minute=minute_ms, first=to_key(request.first))
+    groups = [
+        PastChangeGroup(path, kind, count, previous_count, time_ms, to_position(key))
+        for path, kind, count, previous_count, time_ms, key in records[:MAX_CONTEXT_GROUPS]
+    ]
+    # The time before the complete history is a gap too.
+    gaps = f"SELECT count(*) FROM changes WHERE {IS_GAP} AND time_ms > {minute_ms:d} AND since_ms < {request.time_ms:d}"
+    return PastContext(groups, is_truncated=len(records) > len(groups), is_recorded=not query_int(database, gaps))
 
 
 def read_deleted_values(database: duckdb.DuckDBPyConnection, request: ReadDeletedValues) -> DeletedValues:
@@ -301,7 +347,8 @@ def _fetch(
         "since": request.since_ms,
         "before": to_key(request.before),
     }
-    coarse_filter = build_coarse_filter(database, request.path)
+    needs_filter = any("{coarse_filter}" in query for query in queries)
+    coarse_filter = build_coarse_filter(database, request.path) if needs_filter else ""
     for query in queries:
         used = {name: value for name, value in values.items() if f"${name}" in query}
         database.execute(query.replace("{coarse_filter}", coarse_filter), bind_path(request.path) | used)

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable
+from datetime import UTC, datetime
 from itertools import islice
 
-from zkbridge.common.abbreviation import abbreviate
+from zkbridge.common.abbreviation import abbreviate, escape_invisible
 from zkbridge.features.history import messages
 from zkbridge.features.history.bursts import split_into_bursts
 from zkbridge.features.history.change_ids import find_before, format_change_id, format_position
@@ -24,16 +25,20 @@ from zkbridge.features.history.messages import (
 from zkbridge.features.history.queries import SUBTREE_ACL_CHECK_TIMEOUT_SECONDS, ValueAccess, validate_recorded_path
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.observations import format_hex
+from zkbridge.model.text import format_list
 from zkbridge.model.znode import join, name_of, parent_of
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Path
 from zkbridge.protocol.history import (
+    CONTEXT_MS,
     MAX_BURST_NAMES,
     MAX_BURST_PAUSE_MS,
     Burst,
+    ChangeGroup,
     FindRestorePoint,
     FoundRestorePoint,
     FrequentChanges,
+    RestoreContext,
     RestorePoint,
 )
 from zkbridge.runtime.dispatcher import Dispatcher
@@ -56,10 +61,8 @@ FREQUENT_LEAD_MS = 1_200_000
 
 MAX_RECHECKED_ZNODES = 2_000
 
-ROUTINE_WARNING = (
-    "Changes that repeat often, such as the writes to a counter, are not listed. If the accident is not in the list, "
-    "or began earlier, enter a time instead."
-)
+MAX_NAMED_ROUTINE_PATHS = 3
+
 TRUNCATED_WARNING = "There are too many changes to list them all. To undo an earlier change, enter a time."
 UNCHECKED_ACLS_WARNING = (
     "This subtree has too many znodes to check them all, so ACL changes may be missing from the list. To undo an ACL "
@@ -83,8 +86,9 @@ class RestorePointCommands:
             return await self._describe(request)
         warnings = [] if await self._recheck(path) else [UNCHECKED_ACLS_WARNING]
         cursor = await find_before(self._history, request.bursts_before)
-        if not cursor and (restore_point := await self._find_clean_deletion(path)):
-            return FoundRestorePoint(restore_point)
+        wants_list = request.list_bursts or cursor
+        if not wants_list and (deletion_id := await self._find_clean_deletion(path)):
+            return await self._describe(FindRestorePoint(path, deletion_id))
         # Every page is computed from the newest change backward, and the bursts of earlier pages are skipped. Starting
         # at the cursor would give different bursts, because whether a change is routine also depends on later changes.
         result = await self._history.read_undoable(ReadUndoable(path, only_recent=not cursor))
@@ -97,8 +101,9 @@ class RestorePointCommands:
             bursts = [changes for changes in bursts if changes[0].position < cursor]
         page = [await self._build_burst(path, changes) for changes in bursts[:BURSTS_PER_PAGE]]
         has_earlier_bursts = len(bursts) > len(page) or result.since_ms > 0
-        if any(change.is_routine for change in result.changes):
-            warnings.append(ROUTINE_WARNING)
+        warnings += self._describe_routine(result.changes)
+        listed_since_ms = int(page[-1].at) if has_earlier_bursts else 0
+        warnings += await self._describe_unreadable(messages.ReadUnreadablePeriods(path, listed_since_ms))
         if result.is_truncated and not has_earlier_bursts:
             warnings.append(TRUNCATED_WARNING)
         return FoundRestorePoint(bursts=page, has_earlier_bursts=has_earlier_bursts, warnings=warnings)
@@ -133,7 +138,50 @@ class RestorePointCommands:
             first_zxid=format_hex(first.zxid) if first else "",
         )
         since_ms = max(past.time_ms - FREQUENT_LEAD_MS, undone.until_ms - FREQUENT_SEARCH_MS)
-        return FoundRestorePoint(restore_point, frequent=await self._find_frequent(path, past.first, since_ms))
+        frequent = await self._find_frequent(path, past.first, since_ms)
+        context = await self._read_context(
+            messages.ReadContext(path, past.first, past.last or past.first, past.time_ms)
+        )
+        return FoundRestorePoint(restore_point, frequent=frequent, context=context)
+
+    async def _read_context(self, query: messages.ReadContext) -> RestoreContext:
+        past = await self._history.read_context(query)
+        groups = [_build_group(group) for group in past.groups if not self._access.hidden.hides(group.path)]
+        periods = messages.ReadUnreadablePeriods(query.path, query.time_ms - CONTEXT_MS, query.first)
+        omissions = await self._describe_unreadable(periods)
+        if not past.is_recorded:
+            omissions.append("The history does not cover all of that minute, so changes may be missing.")
+        if past.is_truncated:
+            omissions.append("More znodes changed than can be listed here. The subtree's history has them all.")
+        return RestoreContext(groups, omissions)
+
+    async def _describe_unreadable(self, query: messages.ReadUnreadablePeriods) -> list[str]:
+        """Return a sentence about the latest period in which a part of the subtree was unreadable, if there is one."""
+        result = await self._history.read_unreadable_periods(query)
+        periods = [period for period in result.periods if not self._access.hidden.hides(period[0])]
+        if not periods:
+            return []
+        path, start_ms, end_ms = periods[0]
+        end = "now" if end_ms is None else _format_utc(end_ms)
+        others = ", like those of other unreadable periods" if periods[1:] else ""
+        return [
+            f"{_format_path(path)} was unreadable from {_format_utc(start_ms)} until {end}, so its changes in that "
+            f"period are missing{others}."
+        ]
+
+    def _describe_routine(self, changes: list[UndoableChange]) -> list[str]:
+        """Return a warning that names the routine changes, if there are any. The rarest come first."""
+        routine = [change for change in changes if change.routine_count and not self._access.hidden.hides(change.path)]
+        if not routine:
+            return []
+        routine.sort(key=lambda change: change.routine_count)
+        paths = dict.fromkeys(
+            change.path if change.kind == "data" else join(parent_of(change.path), "*") for change in routine
+        )
+        names = [_format_path(path) for path in islice(paths, MAX_NAMED_ROUTINE_PATHS)]
+        if len(paths) > len(names):
+            names.append(f"{len(paths) - len(names):,} more")
+        return [f"The list leaves out the repeated changes of {format_list(names)}. To undo those, enter a time."]
 
     async def _find_frequent(self, path: Path, start: Position, since_ms: int) -> FrequentChanges:
         written: list[Path] = []
@@ -162,8 +210,8 @@ class RestorePointCommands:
             raise CommandError("not-live", message, "Try again when Zooscope has reconnected.")
         return len(paths) < MAX_RECHECKED_ZNODES
 
-    async def _find_clean_deletion(self, path: Path) -> RestorePoint | None:
-        """Return the restore point just before the last deletion of ``path``, if that is clearly what the user wants.
+    async def _find_clean_deletion(self, path: Path) -> str | None:
+        """Return the ID of the last deletion of ``path``, if undoing it is clearly what the user wants.
 
         Return None if ``path`` exists, if the deletion happened during a gap, or if that restore would not recover
         every value that was deleted under ``path`` from one day earlier on. The user must then choose a burst.
@@ -177,7 +225,7 @@ class RestorePointCommands:
         deletions = messages.ReadDeletedValues(path, past.first, past.time_ms - DAY_MS)
         if past.gaps or not await self._are_deleted_values_equal(deletions):
             return None
-        return RestorePoint(format_change_id(rows[0]), past.time_ms)
+        return format_change_id(rows[0])
 
     async def _are_deleted_values_equal(self, query: messages.ReadDeletedValues) -> bool:
         """Return whether the restore would recover an equal value for each deleted value that ``query`` finds.
@@ -253,12 +301,29 @@ def _list_bursts(root: Path, result: messages.UndoableChanges) -> list[list[Undo
     if result.is_truncated:
         since_ms = max(since_ms, result.changes[-1].time_ms)
     bursts = []
-    for changes in split_into_bursts(change for change in reversed(result.changes) if not change.is_routine):
+    for changes in split_into_bursts(change for change in reversed(result.changes) if not change.routine_count):
         first = changes[0]
         # Before the creation of the root, there is nothing to restore.
         if first.time_ms - since_ms > MAX_BURST_PAUSE_MS and (first.kind, first.path) != ("created", root):
             bursts.append(changes)
     return bursts[::-1]
+
+
+def _build_group(group: messages.PastChangeGroup) -> ChangeGroup:
+    # Go back to before all rows with this zxid, because they may be one transaction. An ACL change is always alone.
+    zxid, number = group.first
+    before = format_position(zxid, number if group.kind == "acl" else 0)
+    path = abbreviate(group.path, MAX_BURST_NAME_CHARACTERS)
+    return ChangeGroup(path, group.kind, group.count, group.previous_count, group.time_ms, before)
+
+
+def _format_path(path: Path) -> str:
+    return escape_invisible(abbreviate(path, MAX_BURST_NAME_CHARACTERS))
+
+
+def _format_utc(time_ms: int) -> str:
+    """Use the format that clients convert to the user's time zone."""
+    return f"{datetime.fromtimestamp(time_ms / 1000, UTC):%Y-%m-%dT%H:%M:%SZ}"
 
 
 def _list_first(names: Iterable[str]) -> list[str]:

@@ -70,7 +70,7 @@ export function getJobError({ state, problem: error, message }: Job): ErrorInfo 
 /** Renders the jobs' warnings, such as that the application which owns the znodes does not expect other writers. */
 export function renderWriteWarnings(jobs: readonly Job[]): TemplateResult[] {
   const warnings = new Set(jobs.flatMap(({ report }) => report?.warnings ?? []));
-  return [...warnings].map((warning) => note("unknown", renderWarningText(warning)));
+  return [...warnings].map((warning) => note("unknown", renderWarningText(localizeTimes(warning))));
 }
 
 /** Returns the root of the subtree that a completed copy, move or import has written, or null. */

@@ -1,9 +1,9 @@
 // The parts of a review that only a restore has: the choice of the restore point, and of the znodes to leave out.
 import { html, nothing, type TemplateResult } from "lit";
 import { live } from "lit/directives/live.js";
-import type { Burst, Difference, Report } from "../../api/endpoints";
+import type { Burst, ChangeGroup, Difference, Report } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
-import { pluralize } from "../../format/numbers";
+import { formatCount, pluralize } from "../../format/numbers";
 import { getPathError, isInSubtree, joinPath } from "../../format/paths";
 import { formatList } from "../../format/text";
 import { fromInputValue, zoneName } from "../../format/time_zone";
@@ -12,16 +12,28 @@ import { truncateName } from "../../format/truncated_names";
 import type { AppComponent } from "../../ui/app_component";
 import { note } from "../../ui/form";
 import { textField } from "../../ui/form_fields";
+import { localizeTimes } from "./job_summary";
 import { type Choose, NO_ANSWERS, type PlanParameters } from "./review_choices";
 
 /** The backend names at most this many znodes of a burst. */
 const MAX_BURST_PATHS = 3;
+
+/** Until the user expands them, this many groups of the changes before the restore point are shown. */
+const CONTEXT_LINES = 5;
+
+const GROUP_WORDS = {
+  data: ["write", "to"],
+  acl: ["ACL change", "of"],
+  created: ["creation", "under"],
+  deleted: ["deletion", "under"],
+} as const;
 
 export class RestoreChoices {
   /** The last report that listed bursts. It is kept after the user has chosen one, so that they can choose again. */
   private log: Report | null = null;
   private enteredTime = "";
   private enteredExclusion = "";
+  private isContextExpanded = false;
 
   constructor(
     private readonly host: AppComponent & { parameters: PlanParameters },
@@ -92,10 +104,55 @@ export class RestoreChoices {
       );
     const showLog = () => this.listBursts(this.host.parameters.bursts_before ?? "");
     return html`<p class="review-moment">
-        This restores the state of <b>${this.formatTime(at)}</b>.
-        ${this.log ? renderLink("Choose another point", showLog) : nothing}
+        This restores the state of <b>${this.formatTime(at)}</b>. ${renderLink("Choose another point", showLog)}
       </p>
       ${notes}`;
+  }
+
+  /** Renders the changes of the minute before the restore point, so that the user can see if that point is too late. */
+  renderContext({ context, restore_point: restorePoint }: Report): unknown {
+    if (!context || !restorePoint) return nothing;
+    const { groups, omissions } = context;
+    const shown = this.isContextExpanded ? groups : groups.slice(0, CONTEXT_LINES);
+    const toggle = (): void => {
+      this.isContextExpanded = !this.isContextExpanded;
+      this.host.requestUpdate();
+    };
+    const toggleLabel = this.isContextExpanded
+      ? "Show fewer"
+      : `Show ${formatCount(groups.length - shown.length)} more`;
+    return html`<section class="review-context" aria-label="Changes that stay">
+      <p>
+        <b
+          >${groups.length ? "These changes from the minute before stay." : "No changes were recorded in the minute before."}</b
+        >
+        ${localizeTimes(omissions.join(" "))}
+        ${groups.length > CONTEXT_LINES ? renderLink(toggleLabel, toggle) : nothing}
+      </p>
+      <ul>
+        ${shown.map((group) => this.renderGroup(group, restorePoint.at))}
+      </ul>
+    </section>`;
+  }
+
+  private renderGroup(group: ChangeGroup, restorePointMs: number): TemplateResult {
+    const [noun, preposition] = GROUP_WORDS[group.kind];
+    const changes = `${pluralize(group.count, noun)} ${preposition}`;
+    const path = escapeInvisible(group.path);
+    const previous = group.previous_count ? `(${formatCount(group.previous_count)} in the previous minute)` : "";
+    const label = `Go back ${Math.max(1, Math.round((restorePointMs - group.at) / 1000))} s`;
+    return html`<li>
+      <button
+        type="button"
+        class="link"
+        aria-label="${label}, to before ${changes} ${path}"
+        data-tooltip="Restore to just before these changes"
+        @click=${() => this.chooseChange(group.before)}
+      >
+        ${label}
+      </button>
+      <span>${changes} <span class="mono">${path}</span> <small>${previous}</small></span>
+    </li>`;
   }
 
   renderOptions(): TemplateResult {
@@ -167,7 +224,7 @@ export class RestoreChoices {
 
   private listBursts(burstsBefore: string): void {
     this.enteredTime = "";
-    this.choose({ ...NO_ANSWERS, before: "", at: null, bursts_before: burstsBefore });
+    this.choose({ ...NO_ANSWERS, before: "", at: null, bursts_before: burstsBefore, list_bursts: true });
   }
 
   private renderTimeField(): TemplateResult {

@@ -31,6 +31,7 @@ export interface PlanParameters {
   before?: string;
   at?: number | null;
   bursts_before?: string;
+  list_bursts?: boolean;
   exclude?: readonly string[];
   exclude_frequent?: boolean;
   uncertain_acls?: "fail" | "apply" | "ignore";

@@ -224,7 +224,8 @@ export class ReviewDialog extends Dialog {
     const { job, error } = this.attempt.value!;
     // A restore that lists bursts has not failed, but needs a choice.
     if (job?.report?.bursts) return html`${this.restore?.renderRestorePointChoices()} ${renderWriteWarnings([job])}`;
-    return html`${errorNote(error)} ${job?.report ? this.restore?.renderRestorePoint(job.report) : nothing}
+    const localized = error && { ...error, hint: localizeTimes(error.hint ?? "") };
+    return html`${errorNote(localized)} ${job?.report ? this.restore?.renderRestorePoint(job.report) : nothing}
     ${this.restore?.renderRestorePointChoices()}`;
   }
 
@@ -249,7 +250,7 @@ export class ReviewDialog extends Dialog {
     return html`<p class="review-summary" role="status" aria-busy=${this.isLoading}>
         <b>${escapeInvisible(report.summary ?? "")}</b> <small>${escapeInvisible(localizeTimes(remarks))}</small>
       </p>
-      ${this.restore?.renderRestorePoint(report)}
+      ${this.restore?.renderRestorePoint(report)} ${this.restore?.renderContext(report)}
       <div class="review-questions">
         ${this.listQuestions(report).map((question) => renderQuestion(question, parameters, this.choose))}
       </div>

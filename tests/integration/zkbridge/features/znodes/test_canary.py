@@ -350,6 +350,18 @@ class Deployment:
         assert not failed, {source: outputs[source] for source in outputs if source.partition("?")[0] in failed}
         return outputs
 
+    def read_restore_contexts(self, areas: Sequence[Area], at_ms: int) -> canary.Outputs:
+        """Return what restores of / and of each area list as the changes before ``at_ms``."""
+        outputs: canary.Outputs = {}
+        for path in ("/", *(area.root for area in areas)):
+            _, response = self.user.post("/api/jobs/restore", {"path": path, "at": at_ms, "dry_run": True})
+            if "job" in response:  # A restore of a hidden path can be refused.
+                url = f"/api/jobs/{response['job']['id']}"
+                wait_for("the job has ended", lambda: '"state": "running"' not in self.get(url))  # noqa: B023
+                response = self.user.get(url)["job"]["report"]["context"]
+            outputs[f"context?path={path}"] = json.dumps(response).encode()
+        return outputs
+
     async def read_everything(
         self, *restricted: Area, also: Sequence[Area] = (), as_admin: bool = True
     ) -> canary.Outputs:
@@ -633,3 +645,34 @@ async def test_restricted_markers_do_not_leak_on_demand(deployment: Deployment) 
     assert_absent({ACL_MARKER}.union(REDACTED.markers(*DATA), *withheld), outputs)
     assert_present(OPEN.marker("name"), outputs, "children", "search", "/api/find", "/api/usage")
     assert_present(OPEN.marker("value"), outputs, "znode", "search", "/api/search", "/api/export", "/api/data")
+
+
+@pytest.mark.ensemble
+def test_context_of_a_restore_names_only_what_the_history_does(deployment: Deployment) -> None:
+    """The reports of these jobs are kept, so the main test cannot make them for areas that it restricts later."""
+    deployment.start_bridge(hidden=[HIDDEN], redacted=[REDACTED])
+    areas = (OPEN, HIDDEN, REDACTED, UNREADABLE, HIDDEN_LATER, UNREADABLE_LATER)
+    for area in areas:
+        deployment.plant(area, is_unreadable=area is UNREADABLE)
+        deployment.exercise(area)
+    deployment.wait_until_recorded()
+    deployment.clients[OPEN].set_acls(UNREADABLE_LATER.root, MARKED_ACL)
+    deployment.wait_until_unreadable(UNREADABLE_LATER.root)
+    deployment.write_unseen(UNREADABLE_LATER)
+    deployment.clients[OPEN].set(f"{UNREADABLE_LATER.root}/{UNREADABLE_LATER.marker('unseen-name')}", b"")
+    deployment.wait_until_recorded()
+    at_ms = deployment.timestamps_ms[-1]
+
+    restricted = {ACL_MARKER, HIDDEN.marker("name"), UNREADABLE.marker("name"), *UNREADABLE_LATER.markers(*UNSEEN)}
+    restricted |= {marker for area in areas for marker in area.markers(*DATA)}
+    outputs = deployment.read_restore_contexts(areas, at_ms)
+    assert_absent(restricted, outputs)
+    for area in (OPEN, REDACTED, HIDDEN_LATER, UNREADABLE_LATER):
+        assert_present(area.marker("name"), outputs, "context")
+    assert b"was unreadable" in outputs[f"context?path={UNREADABLE_LATER.root}"]
+
+    deployment.stop_bridge()
+    deployment.start_bridge(hidden=[HIDDEN, HIDDEN_LATER], redacted=[REDACTED])
+    outputs = deployment.read_restore_contexts(areas, at_ms)
+    assert_absent(restricted | HIDDEN_LATER.markers("name"), outputs)
+    assert_present(OPEN.marker("name"), outputs, "context")

@@ -213,7 +213,7 @@ async def test_steady_creations_neither_join_bursts_nor_fill_the_list(history: H
         history.running_ms += 5_000
     found = await history.find("/x")
     assert [(burst.overwritten, burst.created) for burst in found.bursts] == [(1, 0)] * 2
-    assert found.warnings == [restore_points.ROUTINE_WARNING]
+    assert "/x/leak/*" in found.warnings[0]
 
 
 async def test_queue_does_not_hide_the_creation_of_its_sibling(history: History) -> None:
@@ -300,10 +300,12 @@ async def test_uncertain_acl_is_offered_only_for_unrestricted_data_in_the_comple
     assert not (await history.read_page(before)).uncertain_acls
 
 
-async def test_omitted_routine_changes_are_reported(history: History) -> None:
-    for _ in range(20):
-        history.write("data", "/x/a", b"wrong")
-    assert await history.find("/x") == FoundRestorePoint(warnings=[restore_points.ROUTINE_WARNING])
+async def test_omitted_routine_changes_are_named_with_the_rarest_first(history: History) -> None:
+    for path in ["/x/a"] * 12 + [f"/x/beat-{number}" for number in range(10)] * 20:
+        history.write("data", path, b"")
+    found = await history.find("/x")
+    assert found.bursts == []
+    assert "/x/a, /x/beat-9, /x/beat-8 and 8 more" in found.warnings[0]
 
 
 async def test_incomplete_search_is_reported(history: History, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -429,3 +431,83 @@ async def test_first_page_of_a_busy_subtree_has_only_recent_bursts_if_there_are_
     first = await history.find("/x")
     assert ([burst.paths for burst in first.bursts], first.has_earlier_bursts) == ([["/x/b"]], True)
     assert (await history.find("/x", bursts_before=first.bursts[0].before)).bursts == [old]
+
+
+def run_traffic(history: History, seconds: int) -> None:
+    for _ in range(seconds):
+        for number in range(10):
+            history.write("data", f"/x/beat-{number}", b"")
+        for parent in ("/x/first", "/x/second"):
+            items: list[str] = []
+            history.produce(items, parent)
+            history.write("deleted", items.pop())
+        history.write("created", "/x/lock", b"", znode_kind="ephemeral")
+        history.write("data", "/x/lock", b"")
+        history.delete("/x/lock", pause_ms=1_000)
+
+
+@pytest.mark.parametrize("traffic_seconds", [15, 70, 400])
+@pytest.mark.parametrize("write_count", [1, 12])
+async def test_context_begins_with_the_bad_writes_and_omits_only_ephemerals(
+    history: History, traffic_seconds: int, write_count: int
+) -> None:
+    run_traffic(history, traffic_seconds)
+    for _ in range(write_count):
+        history.write("data", "/x/a", b"wrong")
+        run_traffic(history, 1)
+    run_traffic(history, 20)
+    history.write("data", "/x/b", b"wrong")
+    context = (await history.find("/x", before=hex(history.zxid))).context
+    first, *others = context.groups
+    assert (first.path, first.count, first.previous_count, len(others)) == ("/x/a", write_count, 0, 14)
+    assert {group.count for group in others} == {min(60, traffic_seconds + write_count + 20)}
+    assert context.omissions == []
+    assert (await history.read(first.before))["/x/a"] == b"good"
+
+
+@pytest.mark.parametrize("is_archived", [False, True])
+async def test_clean_deletion_has_a_context_and_other_points(history: History, is_archived: bool) -> None:
+    history.write("data", "/x/a", b"wrong")
+    history.rows.append(Row(history.zxid, 1, history.now_ms, "data", "/x", "b", data=b"wrong"))
+    history.running_ms += 20_000
+    history.delete(*PATHS)
+    if is_archived:
+        history.evict()
+    context = (await history.find()).context
+    assert [await history.read(group.before) for group in context.groups] == [GOOD, GOOD]
+    assert bool(context.omissions) == is_archived
+    assert len((await history.find(list_bursts=True)).bursts) == 2
+
+
+async def test_context_has_a_write_during_the_deletion_because_it_stays(history: History) -> None:
+    history.delete("/x/a", pause_ms=1_000)
+    history.write("data", "/x/b", b"wrong")
+    history.delete("/x", "/x/b")
+    (group,) = (await history.find()).context.groups
+    assert (group.path, await history.read(group.before)) == ("/x/b", GOOD)
+
+
+@pytest.mark.parametrize("cause", ["does not cover", "/x/a was unreadable", "More znodes"])
+async def test_context_says_why_it_is_incomplete(history: History, cause: str) -> None:
+    if cause == "does not cover":
+        history.rows.append(Row(history.zxid, GAP_NUMBER, history.now_ms, "gap", since_ms=history.now_ms - 5_000))
+    elif cause == "More znodes":
+        for number in range(restore_point_reader.MAX_CONTEXT_GROUPS + 1):
+            history.write("data", f"/x/{number}", b"")
+    else:
+        history.write("acl", "/x/a", readable=False, access="lost")
+        history.write("acl", "/x/a", readable=True, access="regained")
+    for expected in ([True], []):
+        history.running_ms += 40_000
+        history.write("data", "/x/b", b"wrong")
+        context = (await history.find("/x", before=hex(history.zxid))).context
+        assert [cause in omission for omission in context.omissions] == expected
+
+
+@pytest.mark.parametrize("path", ["/", "/x", "/x/a"])
+async def test_list_names_an_unreadable_period(history: History, path: str) -> None:
+    history.write("acl", path, readable=False, access="lost")
+    history.running_ms += 60_000
+    history.write("acl", path, readable=True, access="regained")
+    (warning,) = (await history.find("/x")).warnings
+    assert warning.startswith(f"{path} was unreadable from 2027-01-15T08:01:40Z until 2027-01-15T08:02:40Z")
