@@ -164,8 +164,8 @@ class Report(Message, frozen=True):
     # For a restore: the moment that it goes back to, or else the bursts of changes to choose from, newest first.
     restore_point: RestorePoint | None = None
     bursts: list[Burst] = []
-    # Whether there may be another page. To get it, send the last burst's `before` as `bursts_before`.
-    has_earlier_bursts: bool = False
+    # If there may be earlier bursts, the `bursts_before` that lists them. In a busy subtree, `bursts` can be empty.
+    next_bursts: str = ""
     # For the dry run of a restore: the changes just before `restore_point`, which stay.
     context: RestoreContext | None = None
     # For a restore: the number of znodes that differ and change often, whether or not they are left out.
@@ -658,7 +658,7 @@ async def _find_restore_point(request: ApiRequest, body: RestoreRequest) -> Foun
         calls.HISTORY_RESTORE_POINT,
         FindRestorePoint(body.path, before, body.at, body.bursts_before, body.list_bursts),
     )
-    if found.restore_point or found.bursts:
+    if found.restore_point or found.bursts or found.next_bursts:
         return found
     if body.bursts_before:
         message = f"Zooscope found no earlier burst of changes in {body.path}."

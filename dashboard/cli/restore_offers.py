@@ -93,12 +93,14 @@ def list_conflicts(job: Json) -> list[str]:
 
 def _write_bursts(api: Api, dry_run: Json) -> None:
     report = dry_run["report"]
-    for number, burst in enumerate(report["bursts"], 1):
+    if "bursts" not in report:
+        note("No burst began among the recent changes.")
+    for number, burst in enumerate(report.get("bursts", ()), 1):
         note(f"{number}. {format_burst(burst)}", f"   {_format_paths(burst)}")
         if not can_ask():
             note(f"   {format_command(api, dry_run, before=burst['before'])}")
-    if report.get("has_earlier_bursts"):
-        command = format_command(api, dry_run, bursts_before=report["bursts"][-1]["before"])
+    if "next_bursts" in report:
+        command = format_command(api, dry_run, bursts_before=report["next_bursts"])
         note(f"There may be earlier bursts. To list them, {'answer 0 or ' if can_ask() else ''}run: {command}")
     for warning in report.get("warnings", ()):
         note(f"Warning: {localize_times(warning)}")
@@ -130,7 +132,7 @@ def _write_context(api: Api, dry_run: Json) -> None:
 def write_alternatives(api: Api, dry_run: Json) -> None:
     """Print the other restore points and the choices that a restore's dry run offers. Other dry runs have none."""
     report = dry_run.get("report", {})
-    if "bursts" in report:
+    if "bursts" in report or "next_bursts" in report:
         _write_bursts(api, dry_run)
     if "context" in report:
         _write_context(api, dry_run)
@@ -216,10 +218,11 @@ def _prompt_choice(question: str, *answers: str, default: str | None = None) -> 
 def ask_for_new_plan(job: Json) -> Json:
     """Return the parameters to change after a restore has failed, or nothing if there is no choice."""
     parameters, report = job["parameters"], job.get("report", {})
-    if bursts := report.get("bursts"):
-        numbers = click.IntRange(0 if report.get("has_earlier_bursts") else 1, len(bursts))
+    bursts = report.get("bursts", ())
+    if bursts or "next_bursts" in report:
+        numbers = click.IntRange(0 if "next_bursts" in report else 1, len(bursts))
         number = click.prompt("Restore to just before which burst?", type=numbers, err=True)
-        return {"before": bursts[number - 1]["before"]} if number else {"bursts_before": bursts[-1]["before"]}
+        return {"before": bursts[number - 1]["before"]} if number else {"bursts_before": report["next_bursts"]}
     if not parameters["dry_run"] and (conflicts := list_conflicts(job)):
         note(localize_times(job["message"]))
         if click.confirm("Review a new plan that leaves out the znodes that changed?", err=True):

@@ -300,7 +300,8 @@ class FoundRestorePoint(Message, frozen=True):
     restore_point: RestorePoint | None = None
     bursts: list[Burst] = []
     """If there is no ``restore_point``, a page of the candidates, newest first."""
-    has_earlier_bursts: bool = False
+    next_bursts: str = ""
+    """If there may be earlier bursts, the ``bursts_before`` that lists them. ``bursts`` can then be empty."""
     frequent: FrequentChanges = FrequentChanges()
     warnings: list[str] = []
     """What the search for ``bursts`` has left out."""

@@ -93,20 +93,19 @@ class RestorePointCommands:
         # at the cursor would give different bursts, because whether a change is routine also depends on later changes.
         result = await self._history.read_undoable(ReadUndoable(path, only_recent=not cursor))
         bursts = _list_bursts(path, result)
-        # In a busy subtree, the first page has only the recent bursts, unless there are none.
-        if result.since_ms and not bursts:
-            result = await self._history.read_undoable(ReadUndoable(path))
-            bursts = _list_bursts(path, result)
         if cursor:
             bursts = [changes for changes in bursts if changes[0].position < cursor]
         page = [await self._build_burst(path, changes) for changes in bursts[:BURSTS_PER_PAGE]]
-        has_earlier_bursts = len(bursts) > len(page) or result.since_ms > 0
+        next_page, listed_since_ms = "", result.since_ms
+        if len(bursts) > len(page):
+            next_page, listed_since_ms = page[-1].before, int(page[-1].at)
+        elif result.since_ms:  # The subtree is busy, so only its recent changes were searched.
+            next_page = page[-1].before if page else format_position(*messages.LAST_POSITION)
         warnings += self._describe_routine(result.changes)
-        listed_since_ms = int(page[-1].at) if has_earlier_bursts else 0
         warnings += await self._describe_unreadable(messages.ReadUnreadablePeriods(path, listed_since_ms))
-        if result.is_truncated and not has_earlier_bursts:
+        if result.is_truncated and not next_page:
             warnings.append(TRUNCATED_WARNING)
-        return FoundRestorePoint(bursts=page, has_earlier_bursts=has_earlier_bursts, warnings=warnings)
+        return FoundRestorePoint(bursts=page, next_bursts=next_page, warnings=warnings)
 
     async def _describe(self, request: FindRestorePoint) -> FoundRestorePoint:
         path = request.path

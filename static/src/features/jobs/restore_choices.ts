@@ -54,18 +54,19 @@ export class RestoreChoices {
   }
 
   rememberBursts(report: Report | null | undefined): void {
-    if (report?.bursts) this.log = report;
+    if (report?.bursts || report?.next_bursts) this.log = report;
   }
 
   /** Renders the list of bursts and the time field, from which the user chooses a restore point. */
   renderRestorePointChoices(): TemplateResult {
-    const { bursts = [], has_earlier_bursts: hasEarlier } = this.log ?? {};
+    const { bursts = [], next_bursts: nextPage } = this.log ?? {};
     const list = html`<fieldset class="choices review-bursts">
       <legend>Restore to just before which changes? The review will include all later changes too.</legend>
       ${bursts.map((burst) => this.renderBurst(burst))}
     </fieldset>`;
     const pages = html`<p class="review-pages">
-      ${hasEarlier ? renderLink("Show earlier changes", () => this.listBursts(bursts.at(-1)!.before)) : nothing}
+      ${nextPage && !bursts.length ? "Zooscope found no recent change to undo." : nothing}
+      ${nextPage ? renderLink("Show earlier changes", () => this.listBursts(nextPage)) : nothing}
       ${this.host.parameters.bursts_before ? renderLink("Show the latest changes", () => this.listBursts("")) : nothing}
     </p>`;
     return html`${bursts.length ? list : nothing} ${pages} ${this.renderTimeField()}`;

@@ -223,7 +223,8 @@ export class ReviewDialog extends Dialog {
     if (this.isLoading) return this.renderProgress();
     const { job, error } = this.attempt.value!;
     // A restore that lists bursts has not failed, but needs a choice.
-    if (job?.report?.bursts) return html`${this.restore?.renderRestorePointChoices()} ${renderWriteWarnings([job])}`;
+    if (job?.report?.bursts || job?.report?.next_bursts)
+      return html`${this.restore?.renderRestorePointChoices()} ${renderWriteWarnings([job])}`;
     const localized = error && { ...error, hint: localizeTimes(error.hint ?? "") };
     return html`${errorNote(localized)} ${job?.report ? this.restore?.renderRestorePoint(job.report) : nothing}
     ${this.restore?.renderRestorePointChoices()}`;

@@ -184,7 +184,7 @@ async def test_every_step_of_a_rolling_deploy_is_listed_in_pages(history: Histor
         history.running_ms += 12_000
     first = await history.find("/x")
     second = await history.find("/x", bursts_before=first.bursts[-1].before)
-    assert (first.has_earlier_bursts, second.has_earlier_bursts) == (True, False)
+    assert (first.next_bursts, second.next_bursts) == (first.bursts[-1].before, "")
     expected = [([f"/x/{number}"], ["anna"] if number else []) for number in reversed(range(25))]
     assert [(burst.paths, burst.authors) for burst in first.bursts + second.bursts] == expected
 
@@ -418,7 +418,7 @@ async def test_slow_writers_do_not_absorb_a_deletion(history: History) -> None:
     assert [(burst.deleted, burst.overwritten) for burst in (await history.find("/x")).bursts] == [(2, 0), (0, 240)]
 
 
-async def test_first_page_of_a_busy_subtree_has_only_recent_bursts_if_there_are_any(
+async def test_first_page_of_a_busy_subtree_has_only_recent_bursts(
     history: History, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(restore_point_reader, "RECENT_ROWS", 10)
@@ -426,11 +426,13 @@ async def test_first_page_of_a_busy_subtree_has_only_recent_bursts_if_there_are_
     for _ in range(240):
         history.write("data", "/x", b"beat")
         history.running_ms += 30_000
-    (old,) = (await history.find("/x")).bursts
+    empty = await history.find("/x")
+    assert empty.bursts == []
+    (old,) = (await history.find("/x", bursts_before=empty.next_bursts)).bursts
     history.delete("/x/b")
     first = await history.find("/x")
-    assert ([burst.paths for burst in first.bursts], first.has_earlier_bursts) == ([["/x/b"]], True)
-    assert (await history.find("/x", bursts_before=first.bursts[0].before)).bursts == [old]
+    assert [burst.paths for burst in first.bursts] == [["/x/b"]]
+    assert (await history.find("/x", bursts_before=first.next_bursts)).bursts == [old]
 
 
 def run_traffic(history: History, seconds: int) -> None:
