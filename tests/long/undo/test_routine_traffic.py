@@ -153,9 +153,9 @@ def undo(cli: Client, root: str, row: str) -> None:
         print(f"\n$ zooscope {line}\n{output}")
         return output
 
-    listing = run(f"restore {root} --dry-run")
     command = f"restore {root}"
     if row:
+        listing = run(f"{command} --dry-run")
         (command,) = re.findall(rf"(?m)^1\. .*\): {row}(?:, by .*)?\n.*\n.*?zooscope (.*)", listing)
     review = run(f"{command} --dry-run")
     if line := re.search(rf"stay:\n.* writes? to {root}/config/db +(--before \S+)", review):

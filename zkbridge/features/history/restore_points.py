@@ -7,6 +7,8 @@ from collections.abc import Iterable
 from datetime import UTC, datetime
 from itertools import islice
 
+from msgspec.structs import replace
+
 from zkbridge.common.abbreviation import abbreviate, escape_invisible
 from zkbridge.features.history import messages
 from zkbridge.features.history.bursts import split_into_bursts
@@ -122,7 +124,7 @@ class RestorePointCommands:
                 break
         zxid, number = past.first
         after = (zxid, number - 1) if number else (zxid - 1, GAP_NUMBER)
-        undone = await self._history.read(ReadChanges(path, recursive=True, after=after, limit=1, include_data=False))
+        undone = await self._history.read(ReadChanges(path, recursive=True, after=after, include_data=False))
         first = undone.rows[0] if undone.rows else None
         # ``first`` is the first change that the restore undoes. If it is a reconciled row but not from a gap, it
         # belongs to the baseline. The tree before the baseline is unknown, so no znode may be deleted as newer than the
@@ -138,13 +140,16 @@ class RestorePointCommands:
         )
         since_ms = max(past.time_ms - FREQUENT_LEAD_MS, undone.until_ms - FREQUENT_SEARCH_MS)
         frequent = await self._find_frequent(path, past.first, since_ms)
-        context = await self._read_context(
-            messages.ReadContext(path, past.first, past.last or past.first, past.time_ms)
-        )
+        context_query = messages.ReadContext(path, past.first, past.last or past.first, past.time_ms)
+        past_context = await self._history.read_context(context_query)
+        if not past.gaps:
+            frequent = _omit_retries(
+                frequent, past_context, [row for row in undone.rows if row.zxid == undone.rows[0].zxid]
+            )
+        context = await self._build_context(context_query, past_context)
         return FoundRestorePoint(restore_point, frequent=frequent, context=context)
 
-    async def _read_context(self, query: messages.ReadContext) -> RestoreContext:
-        past = await self._history.read_context(query)
+    async def _build_context(self, query: messages.ReadContext, past: messages.PastContext) -> RestoreContext:
         groups = [_build_group(group) for group in past.groups if not self._access.hidden.hides(group.path)]
         periods = messages.ReadUnreadablePeriods(query.path, query.time_ms - CONTEXT_MS, query.first)
         omissions = await self._describe_unreadable(periods)
@@ -306,6 +311,19 @@ def _list_bursts(root: Path, result: messages.UndoableChanges) -> list[list[Undo
         if first.time_ms - since_ms > MAX_BURST_PAUSE_MS and (first.kind, first.path) != ("created", root):
             bursts.append(changes)
     return bursts[::-1]
+
+
+def _omit_retries(frequent: FrequentChanges, context: messages.PastContext, first_undone: list[Row]) -> FrequentChanges:
+    """Do not count repeated writes as frequent if the user has chosen the very transaction with which they began.
+
+    For example, a deploy retries a bad write to /db twelve times, and the user goes back to before those writes.
+    Leaving out the heartbeats must then not leave out /db, or another znode that had been quiet until that point.
+    """
+    quiet = set(frequent.written) - {group.path for group in context.groups if group.kind == "data"}
+    is_chosen = any(row.kind == "data" and join(row.parent, row.name) in quiet for row in first_undone)
+    if context.is_truncated or not is_chosen:
+        return frequent
+    return replace(frequent, written=[path for path in frequent.written if path not in quiet])
 
 
 def _build_group(group: messages.PastChangeGroup) -> ChangeGroup:

@@ -513,3 +513,16 @@ async def test_list_names_an_unreadable_period(history: History, path: str) -> N
     history.write("acl", path, readable=True, access="regained")
     (warning,) = (await history.find("/x")).warnings
     assert warning.startswith(f"{path} was unreadable from 2027-01-15T08:01:40Z until 2027-01-15T08:02:40Z")
+
+
+async def test_retries_are_not_frequent_once_the_user_goes_back_to_before_them(history: History) -> None:
+    for number in range(10):
+        history.write("created", f"/x/beat-{number}", b"")
+    run_traffic(history, 15)
+    for path in ["/x/a", "/x/b"] * 12:
+        history.write("data", path, b"wrong")
+    run_traffic(history, 5)
+    history.write("data", "/x", b"wrong")
+    retries = (await history.find("/x", before=hex(history.zxid))).context.groups[0]
+    frequent = (await history.find("/x", before=retries.before)).frequent
+    assert set(frequent.written) == {f"/x/beat-{number}" for number in range(10)}
