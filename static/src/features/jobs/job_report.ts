@@ -271,8 +271,9 @@ export class JobReport extends AppComponent {
         <button type="button" class="link" aria-current=${selection.row === difference} @click=${select}>
           ${renderRowLabel(row, fullPath)}
         </button>
-        <small>${label}${details && `: ${details}`}</small>
-        ${difference.mtime ? this.renderWriteTime(difference.mtime) : nothing}
+        <small
+          >${label}${details && `: ${details}`}${difference.mtime ? this.renderWriteTime(difference.mtime) : nothing}</small
+        >
         ${difference.had_children ? html`<p class="review-idle">Had children, so it may be an idle lock or queue.</p>` : nothing}
       </li>`;
     }
@@ -285,7 +286,7 @@ export class JobReport extends AppComponent {
   }
 
   private renderWriteTime(timeMs: number): TemplateResult {
-    return html`<small class="review-written">written ${formatTimeAgo(this.view.serverNow - timeMs)}</small>`;
+    return html`<span class="review-written"> written ${formatTimeAgo(this.view.serverNow - timeMs)}</span>`;
   }
 
   /** Renders a row's label. A click expands a comparison of the two values if possible, or else opens the znode. */

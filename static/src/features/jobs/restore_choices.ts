@@ -125,7 +125,7 @@ export class RestoreChoices {
     return html`<section class="review-context" aria-label="Changes that stay">
       <p>
         <b
-          >${groups.length ? "These changes from the minute before stay." : "No changes were recorded in the minute before."}</b
+          >${groups.length ? "These changes from the minute before will stay." : "No changes were recorded in the minute before."}</b
         >
         ${localizeTimes(omissions.join(" "))}
         ${groups.length > CONTEXT_LINES ? renderLink(toggleLabel, toggle) : nothing}
