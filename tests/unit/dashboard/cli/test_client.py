@@ -89,7 +89,7 @@ def test_location_names_a_cluster_or_a_file() -> None:
 def test_incomplete_result_is_an_error(monkeypatch: pytest.MonkeyPatch, line: str, is_incomplete: bool) -> None:
     report = {"counts": {"same": 1}, "differences": [], "truncated": False, "incomplete": is_incomplete}
     page = {"znodes": [], "next": "", "stale_since": None, "omitted_count": int(is_incomplete)}
-    job = {"kind": "subtree.diff", "path": "/a", "state": "done", "message": "", "report": report}
+    job = {"kind": "subtree.diff", "path": "/a", "state": "done", "message": "", "report": report, "parameters": {}}
     response = page | {"clusters": [], "job": job}
     monkeypatch.setenv("ZOOSCOPE_URL", "http://127.0.0.1:1")
     monkeypatch.setenv("ZOOSCOPE_TOKEN", "zs_x")
@@ -164,7 +164,15 @@ def test_warnings_of_a_plan_are_printed_before_it_is_applied(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], line: str
 ) -> None:
     report = {"counts": {"delete": 1}, "differences": [], "truncated": False, "warnings": ["Solr\x1b owns it"]}
-    plan = {"id": "1", "kind": "subtree.delete", "path": "/a", "state": "done", "message": "", "report": report}
+    plan = {
+        "id": "1",
+        "kind": "subtree.delete",
+        "path": "/a",
+        "state": "done",
+        "message": "",
+        "report": report,
+        "parameters": {},
+    }
 
     def send(api: Api, method: str, path: str, body: Json | None = None, **query: object) -> Json:
         if body and "dry_run_id" in body:
@@ -188,7 +196,14 @@ def test_interrupted_restore_prints_a_command_with_its_change_id(
     def send(api: Api, method: str, path: str, body: Json | None = None, **query: object) -> Json:
         given = {name: value for name, value in (body or {}).items() if value is not None}
         parameters = {"dry_run": False, "before": "1f-0"} | given
-        job = {"id": "1", "kind": "subtree.import", "message": "", "report": report, "parameters": parameters}
+        job = {
+            "id": "1",
+            "kind": "subtree.import",
+            "path": "/a",
+            "message": "",
+            "report": report,
+            "parameters": parameters,
+        }
         return {"clusters": [], "job": job | {"state": "done" if parameters["dry_run"] else "canceled"}}
 
     monkeypatch.setenv("ZOOSCOPE_URL", "http://127.0.0.1:1")
