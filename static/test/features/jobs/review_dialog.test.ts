@@ -132,3 +132,17 @@ it("lists znodes that change often last, and moves through the rows with the arr
   expect(page.text('[aria-current="true"]')).toBe("/parent/deleted/beat");
   expect(page.texts(".report li small")).toEqual(["create", "differs: changes often"]);
 });
+
+it("offers the earlier changes of a busy subtree that has no recent burst", async () => {
+  const requests: unknown[] = [];
+  const report = { counts: {}, differences: [], truncated: false, next_bursts: "ff-0" };
+  const page = await OperatorPage.create(({ pathname, body }) => {
+    if (pathname !== "/api/jobs/restore") return undefined;
+    return { job: createJob({ id: `job-${requests.push(body)}`, state: "failed", report }) };
+  });
+  page.fakeTree.add("/parent");
+  await page.open(new ReviewDialog("restore", { path: "/parent/busy" }));
+  await waitFor(() => expect(page.text()).toContain("no recent change"));
+  await page.click("Show earlier changes");
+  expect(requests.at(-1)).toMatchObject({ bursts_before: "ff-0" });
+});
