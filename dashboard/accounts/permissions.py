@@ -187,6 +187,12 @@ async def get_visible_clusters(user: AnyUser, clusters: Iterable[Cluster]) -> fr
     return (await sync_to_async(_get_grants)(user)).visible(clusters)
 
 
+async def get_visible_titles(user: AnyUser) -> dict[str, str]:
+    """Return the title of each cluster that ``user`` can view, by name and in the order of the configuration."""
+    names = await get_visible_clusters(user, settings.CLUSTERS)
+    return {cluster.name: cluster.title or cluster.name for cluster in settings.CLUSTERS if cluster.name in names}
+
+
 async def require_view(user: AnyUser) -> None:
     """Raise `RequestError` unless ``user`` can view the current cluster."""
     context = _get_context(user)

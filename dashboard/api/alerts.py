@@ -2,6 +2,7 @@
 
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api.actions import query_bridge, run_action
+from dashboard.api.auth import require_named_cluster
 from dashboard.api.routing import Done, Router
 from zkbridge.protocol import calls
 from zkbridge.protocol.alerts import (
@@ -41,10 +42,11 @@ async def delete_rule(request: ApiRequest, query: DeleteRule) -> Done[Message]:
     return await run_action(request, calls.ALERTS_DELETE, query, query.name)
 
 
-@router.post("/test", summary="Test an alert rule")
+@router.post("/test", summary="Test an alert rule", needs_cluster=False)
 async def test_rule(request: ApiRequest, body: EvaluateRule) -> RuleTestResult:
     """Evaluate a rule against the current state of the cluster. The rule is not saved."""
     if body.send:
+        await require_named_cluster(request)
         return (await run_action(request, calls.ALERTS_TEST, body, body.name)).result
     return await query_bridge(request, calls.ALERTS_TEST, body)
 

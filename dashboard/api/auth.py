@@ -6,6 +6,7 @@ from django.conf import settings
 from django.http import HttpRequest
 
 from dashboard.accounts import permissions, revision, token_auth
+from dashboard.accounts.api_request import ApiRequest
 from dashboard.accounts.permissions import SignedInUser
 from dashboard.core import clusters, csrf, errors
 from dashboard.core.errors import RequestError
@@ -38,7 +39,7 @@ async def authenticate(request: HttpRequest) -> SignedInUser:
         revision_number = await revision.aget_current()
         user = await token_auth.authenticate(request, token)
         permissions.track_authorization(user, partial(token_auth.get_token_user, token), revision_number)
-        await permissions.require_view(user)
+        await _require_token_access(request, user)
     else:
         cluster = clusters.get_cluster(request)
         user, cluster_permissions, _ = await permissions.load_session_access(request.session, cluster)
@@ -59,6 +60,37 @@ async def authenticate(request: HttpRequest) -> SignedInUser:
     if request.path_info not in settings.UPLOADS:
         await _read_large_body(request, user)
     return user
+
+
+async def _require_token_access(request: HttpRequest, user: SignedInUser) -> None:
+    """Require access to the request's cluster. A user who cannot view the first cluster learns where the others are."""
+    try:
+        await permissions.require_view(user)
+    except RequestError as error:
+        titles = await permissions.get_visible_titles(user)
+        if not titles or clusters.is_named_in_url(request):
+            raise
+        if request.path_info != "/api/clusters/titles":
+            message = "The URL names no cluster, and you do not have access to the first one."
+            raise _build_choice_error(error.info.code, message, titles) from None
+
+
+async def require_named_cluster(request: ApiRequest) -> None:
+    """Raise `RequestError` if the URL names no cluster, although the API token's user can view several.
+
+    Browser sessions are exempt, because each page shows the cluster that it changes.
+    """
+    if clusters.is_named_in_url(request) or not permissions.uses_api_token(request.auth):
+        return
+    titles = await permissions.get_visible_titles(request.auth)
+    if len(titles) > 1:
+        message = "This token covers several clusters, and the request names none. Nothing was changed."
+        raise _build_choice_error("cluster-required", message, titles)
+
+
+def _build_choice_error(code: str, message: str, titles: dict[str, str]) -> RequestError:
+    choices = ", ".join(f"{clusters.get_url_prefix(name)}/api for {title}" for name, title in titles.items())
+    return RequestError(errors.make_error(code, message, f"Start the URL's path with {choices}."))
 
 
 async def _read_large_body(request: HttpRequest, user: SignedInUser) -> None:

@@ -75,12 +75,12 @@ async def decode_znode(request: ApiRequest, query: DecodeZnodeQuery) -> DecodedZ
     )
 
 
-@router.post("/decode", summary="Decode bytes")
+@router.post("/decode", summary="Decode bytes", needs_cluster=False)
 async def decode(request: ApiRequest, body: DecodeRequest) -> Decoded:
     return await _run_decoder(request, body.data.to_bytes(len(request.body)), validate_path(body.path), body.decoder)
 
 
-@router.post("/encode", summary="Encode text in a character encoding")
+@router.post("/encode", summary="Encode text in a character encoding", needs_cluster=False)
 async def encode(request: ApiRequest, body: EncodeRequest) -> Encoded:
     encoding = next((candidate for candidate in ENCODINGS if candidate.name == body.encoding), None)
     if encoding is None:

@@ -51,7 +51,7 @@ async def get_metrics(request: ApiRequest, span: ChartSpan = "10m") -> HttpRespo
     return HttpResponse(msgspec.json.encode(series), content_type="application/json")
 
 
-@router.post("/preview", summary="Preview a reconfiguration")
+@router.post("/preview", summary="Preview a reconfiguration", needs_cluster=False)
 async def preview(request: ApiRequest, body: Reconfigure) -> ReconfigPreview:
     """Does not modify the ensemble. Zooscope connects to the client port of each new server to check its state."""
     return await query_bridge(request, calls.ENSEMBLE_PREVIEW, body)

@@ -59,7 +59,7 @@ class IdentityView(Struct):
     ticket: str
 
 
-@router.post("", summary="View a znode as another ZooKeeper identity")
+@router.post("", summary="View a znode as another ZooKeeper identity", needs_cluster=False)
 async def view_as_identity(request: ApiRequest, body: IdentityRequest) -> IdentityView:
     await permissions.check(request.auth, calls.IDENTITY_USE.permission, "/")
     validate_path(body.path)

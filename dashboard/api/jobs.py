@@ -21,6 +21,7 @@ from dashboard.accounts import identity_rate_limit, permissions
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.accounts.viewers import get_quota_owner
 from dashboard.api import actions
+from dashboard.api.auth import require_named_cluster
 from dashboard.api.point_in_time import (
     At,
     check_not_set_aside,
@@ -392,8 +393,10 @@ async def delete_filtered(request: ApiRequest, body: FilteredDeleteRequest) -> J
     return await start_operation(request, "subtree.delete", body, parameters, create_work)
 
 
-@router.post("/copy", status=202, summary="Copy a subtree")
+@router.post("/copy", status=202, summary="Copy a subtree", needs_cluster=False)
 async def copy(request: ApiRequest, body: CopyRequest) -> JobResponse:
+    if not body.cluster:
+        await require_named_cluster(request)
     cluster = clusters.get_cluster(request)
     destination = None
     if body.cluster in ("", cluster.name):
@@ -671,7 +674,7 @@ async def _find_restore_point(request: ApiRequest, body: RestoreRequest) -> Foun
     raise RequestError(errors.make_error("no-znode", f"Zooscope found no change to undo in {body.path}.", hint))
 
 
-@router.post("/diff", status=202, summary="Diff two subtrees")
+@router.post("/diff", status=202, summary="Diff two subtrees", needs_cluster=False)
 async def diff(request: ApiRequest, body: DiffRequest) -> JobResponse:
     for path in (body.left, body.right):
         _validate_diff_path(path)
@@ -693,7 +696,9 @@ async def diff(request: ApiRequest, body: DiffRequest) -> JobResponse:
     )
 
 
-@router.post("/diff-file", status=202, summary="Diff a subtree (left) against an export file (right)")
+@router.post(
+    "/diff-file", status=202, summary="Diff a subtree (left) against an export file (right)", needs_cluster=False
+)
 async def diff_file(request: ApiRequest, path: ZnodePath, list_all: bool = False) -> JobResponse:
     _validate_diff_path(path)
     async with diff_uploads.receive(request) as upload:
@@ -708,7 +713,7 @@ async def diff_file(request: ApiRequest, path: ZnodePath, list_all: bool = False
         return await start_job(request, "subtree.diff", path, parameters, create_work, audited=False, list_all=list_all)
 
 
-@router.post("/diff-history", status=202, summary="Diff a subtree between two points in time")
+@router.post("/diff-history", status=202, summary="Diff a subtree between two points in time", needs_cluster=False)
 async def diff_history(request: ApiRequest, body: HistoryDiffRequest) -> JobResponse:
     """To download the diff as a file that also includes the znode data, use `GET /api/history/diff`."""
     _validate_diff_path(body.path)
@@ -887,7 +892,8 @@ def _get_expiry(dry_run: models.Job) -> datetime:
     return dry_run.ended_at + timedelta(minutes=store.PLAN_EXPIRY_MINUTES)
 
 
-@router.post("/{id}/cancel", summary="Cancel a job after its current step")
+# A job's ID is valid on only one cluster, so it cannot cancel a job of another.
+@router.post("/{id}/cancel", summary="Cancel a job after its current step", needs_cluster=False)
 async def cancel(request: ApiRequest, id: JobId) -> JobResponse:
     job = await _get_visible_job(request, id)
     if not (

@@ -61,6 +61,12 @@ async def list_clusters(request: ApiRequest) -> ClusterList:
     return ClusterList(list(map(_build_status, visible, topics)))
 
 
+@router.get("/clusters/titles", summary="List the titles of all clusters by name")
+async def list_cluster_titles(request: ApiRequest) -> dict[str, str]:
+    """Lists the clusters that the user is allowed to view. A token needs no access to the first cluster for this."""
+    return await permissions.get_visible_titles(request.auth)
+
+
 async def _read_topics(request: ApiRequest, cluster: Cluster, keys: Sequence[str]) -> Topics:
     hub = find_hub(request, cluster)
     snapshots = await hub.fetch_topics(keys, SNAPSHOT_TIMEOUT_SECONDS) if hub is not None else {}

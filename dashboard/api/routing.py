@@ -27,7 +27,7 @@ from django.http import HttpResponseBase, JsonResponse
 from msgspec.structs import FieldInfo, asdict
 
 from dashboard.accounts.api_request import ApiRequest
-from dashboard.api.auth import SAFE_METHODS
+from dashboard.api.auth import SAFE_METHODS, require_named_cluster
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
 from zkbridge.protocol.base import INTERNAL, Request
@@ -75,6 +75,8 @@ class RouteOptions(TypedDict):
     status: NotRequired[int]
     # The type of the response or a `File`, for a view that returns an `HttpResponse` or a dictionary.
     response: NotRequired[Any]
+    # Whether `require_named_cluster` applies. By default, it applies to every method but GET.
+    needs_cluster: NotRequired[bool]
 
 
 class Router:
@@ -99,7 +101,7 @@ class Router:
 
     def _route(self, method: str, path: str, options: RouteOptions) -> Callable[[ViewT], ViewT]:
         def register(view: ViewT) -> ViewT:
-            endpoint = Endpoint(f"/api{self.prefix}{path}", view, options)
+            endpoint = Endpoint(method, f"/api{self.prefix}{path}", view, options)
             self.endpoints.append(endpoint)
             self.ninja.add_api_operation(
                 path,
@@ -116,10 +118,11 @@ class Router:
 class Endpoint:
     """The adapter between an HTTP request and a typed view."""
 
-    def __init__(self, path: str, view: View, options: RouteOptions) -> None:
+    def __init__(self, method: str, path: str, view: View, options: RouteOptions) -> None:
         hints = get_type_hints(view, include_extras=True)
         self.operation_id = f"{view.__module__.rpartition('.')[2]}_{view.__name__.rstrip('_')}"
         self._view = view
+        self._needs_cluster = options.get("needs_cluster", method not in SAFE_METHODS)
         self._status = options.get("status", 200)
         self._response = options.get("response", hints["return"])
         self._upload_type = settings.UPLOADS.get(path)
@@ -144,6 +147,8 @@ class Endpoint:
         """Return a view that declares only the URL's placeholders, so that Ninja validates nothing."""
 
         async def ninja_view(request: ApiRequest, **path_values: object) -> HttpResponseBase:
+            if self._needs_cluster:
+                await require_named_cluster(request)
             value = await self._view(request, **self._parse_arguments(request))
             if isinstance(value, HttpResponseBase):
                 return value

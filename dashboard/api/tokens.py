@@ -58,7 +58,7 @@ async def list_tokens(request: ApiRequest) -> list[Token]:
     return [_serialize_token(token) for token in tokens]
 
 
-@router.post("", status=201, summary="Create an API token")
+@router.post("", status=201, summary="Create an API token", needs_cluster=False)
 async def create(request: ApiRequest, body: TokenRequest) -> CreatedToken:
     user = _require_session_user(request)
     link_id = await request.session.aget(LINK_SESSION_KEY)
@@ -71,7 +71,7 @@ async def create(request: ApiRequest, body: TokenRequest) -> CreatedToken:
     return CreatedToken(**msgspec.structs.asdict(_serialize_token(token)), token=secret)
 
 
-@router.delete("/{int:id}", summary="Revoke an API token")
+@router.delete("/{int:id}", summary="Revoke an API token", needs_cluster=False)
 async def revoke(request: ApiRequest, id: int) -> Done[Message]:
     user = _require_session_user(request)
     if not await sync_to_async(api_tokens.revoke)(user, id, user.get_username()):

@@ -105,7 +105,7 @@ async def list_users(request: ApiRequest) -> dict[str, Any]:
     return await sync_to_async(lambda: _get_administration(request).get_directory())()
 
 
-@router.post("/{action}", summary="Create a user, or change or revoke access")
+@router.post("/{action}", summary="Create a user, or change or revoke access", needs_cluster=False)
 async def run_user_action(request: ApiRequest, action: str, body: UserActionRequest) -> Done[Message]:
     if action not in administration.ACTIONS:
         hint = f"Available actions: {', '.join(administration.ACTIONS)}."

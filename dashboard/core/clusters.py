@@ -25,6 +25,11 @@ def get_cluster(request: HttpRequest) -> Cluster:
     return get_scope_cluster(getattr(request, "scope", {}))
 
 
+def is_named_in_url(request: HttpRequest) -> bool:
+    """Return whether the URL starts with ``/c/NAME``. Any other URL stands for whichever cluster is the first."""
+    return bool(request.META.get("SCRIPT_NAME", "") != settings.PREFIX)
+
+
 def get_scope_cluster(scope: Mapping[str, Any]) -> Cluster:
     cluster: Cluster | None = scope.get("cluster")
     return cluster or get_default_cluster()

@@ -17,6 +17,7 @@ from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.calls import PROBLEM_STATUS
 
 HTTP_STATUS = {
+    "cluster-required": 400,
     "not-found": 404,
     "method-not-allowed": 405,
     "request-timeout": 408,

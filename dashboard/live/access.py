@@ -8,13 +8,12 @@ from typing import Any
 
 import msgspec
 from asgiref.sync import sync_to_async
-from django.conf import settings
 from django.http import HttpRequest
 
 from dashboard.accounts import permissions
 from dashboard.accounts.viewers import has_current_invite
 from dashboard.audit import audit_log
-from dashboard.core.clusters import bindings, get_cluster
+from dashboard.core.clusters import bindings, get_cluster, is_named_in_url
 from dashboard.core.errors import DATABASE_ERRORS, RequestError, explain_exception, make_error
 from dashboard.live.bridge_connection import CallError
 from dashboard.live.hub import Hub
@@ -33,8 +32,7 @@ def get_hubs(request: HttpRequest) -> Sequence[tuple[Cluster, Hub]]:
     """Return every cluster with its hub. For a request under ``/c/NAME``, return only the cluster NAME."""
     scope = getattr(request, "scope", {})
     own_hub: Any = [(get_cluster(request), scope.get("hub"))]
-    is_cluster_url = request.META.get("SCRIPT_NAME", "") != settings.PREFIX
-    return tuple(own_hub if is_cluster_url else scope.get("hubs", own_hub))
+    return tuple(own_hub if is_named_in_url(request) else scope.get("hubs", own_hub))
 
 
 def get_other_hubs(request: HttpRequest) -> Sequence[tuple[Cluster, Hub]]:

@@ -4,7 +4,6 @@ URLs are secrets. They go to the launcher, and never into a response or the audi
 """
 
 from django import forms
-from django.conf import settings
 from django.core.validators import RegexValidator
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect, JsonResponse
 from django.views.decorators.debug import sensitive_post_parameters
@@ -46,7 +45,7 @@ async def receivers_view(request: HttpRequest, user: SignedInUser, granted: Clus
         entry = next((entry for entry in listing.entries if entry.connection.name == name), None)
         if entry is None:
             raise RequestError(connect.NO_SUCH_CLUSTER)
-        if request.META.get("SCRIPT_NAME", "") == settings.PREFIX:  # Another cluster can become the first one.
+        if not clusters.is_named_in_url(request):  # Another cluster can become the first one.
             return HttpResponseRedirect(location)
         if request.method == "POST":
             if error_info := (await connect.perform(request, user, _parse_change(request, name))).error:

@@ -43,7 +43,7 @@ async def shell_view(request: HttpRequest) -> HttpResponse:
             return HttpResponseRedirect(clusters.get_url_prefix(other_name) + request.path_info)
         explanation = await request.session.aget(sso.GROUPS_EXPLANATION_KEY, "")
         return errors.error_response(request, permissions.no_access_error(cluster, explanation))
-    if settings.CONNECT_SOCKET and request.META.get("SCRIPT_NAME", "") == settings.PREFIX:
+    if settings.CONNECT_SOCKET and not clusters.is_named_in_url(request):
         # If the first cluster were removed, a tab at the root URL would write to the next one.
         return HttpResponseRedirect(clusters.get_url_prefix(cluster.name) + request.get_full_path_info())
     try:

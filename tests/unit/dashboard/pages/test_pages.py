@@ -494,6 +494,7 @@ async def test_openapi_document_lists_all_paths(anonymous: Browser) -> None:
         "/api/applications",
         "/api/applications/table",
         "/api/clusters",
+        "/api/clusters/titles",
         "/api/ensemble/metrics",
         "/api/ensemble/servers",
         "/api/overview",
