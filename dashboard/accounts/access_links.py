@@ -85,7 +85,7 @@ def find_invite_token(cluster: Cluster) -> str:
         RequestError: Invited viewers could not open the cluster, or its credentials are not known.
     """
     if not load_group_grants(Group.objects.get(name=viewers.VIEWERS)).visible([cluster]):
-        message = f"An invite link cannot open {cluster.name}, because the viewers group has no access to it."
+        message = f"An invite link cannot open {cluster.title}, because the viewers group has no access to it."
         hint = "Add a user instead, or grant the group cluster.view on this cluster."
         raise RequestError(errors.make_error("not-permitted", message, hint))
     links = AccessLink.objects.filter(**_get_binding_fields(cluster), revoked_at=None)
@@ -121,7 +121,7 @@ def get_or_create_invite_token(cluster: Cluster, actor: Actor | str) -> str:
 def _get_binding_fields(cluster: Cluster) -> dict[str, str]:
     binding = clusters.bindings.get(cluster.name)
     if binding is None and cluster.has_credentials:
-        message = f"An invite link is bound to the credentials of {cluster.name}, but its bridge is not running."
+        message = f"An invite link is bound to the credentials of {cluster.title}, but its bridge is not running."
         raise RequestError(errors.make_error("bridge-unavailable", message, "Start it, and try again."))
     credentials = binding.credentials if binding else ""
     return {"cluster": cluster.name, "connect_string": cluster.zookeeper, "credentials": credentials}

@@ -427,7 +427,7 @@ async def copy(request: ApiRequest, body: CopyRequest) -> JobResponse:
             include_changes=body.include_changes,
             delete_extra=body.delete_extra,
             topmost_parent=topmost_parent,
-            cluster=parameters.get("cluster", ""),
+            cluster=_format_title(destination.cluster) if destination else "",
         )
 
     return await start_operation(request, "subtree.copy", body, parameters, create_work, destination=destination)
@@ -776,6 +776,11 @@ async def _get_remote_subtree(request: ApiRequest, name: str, path: str) -> Remo
             return RemoteSubtree(cluster, path, permissions.copy_for_cluster(request.auth, cluster), hub)
     message = "The other cluster does not exist, or you do not have access to it."
     raise RequestError(errors.make_error("bad-request", message, "Check its name, and your permissions there."))
+
+
+def _format_title(cluster: Cluster) -> str:
+    """Like `_format_cluster`, for a message."""
+    return store.PRIVATE_CLUSTER if cluster.private else cluster.title or cluster.name
 
 
 def _format_cluster(cluster: Cluster) -> str:

@@ -39,6 +39,7 @@ def accept(znode: Znode, file: Path | None, no_export: bool) -> None:
     Accepting does not modify the ensemble. With --export, the command then previews the restore and asks. Without a
     terminal, it prints the command that restores.
     """
+    znode = znode.resolve()
     announce_cluster(znode.cluster)
     api = Api(znode.cluster)
     loss = next(

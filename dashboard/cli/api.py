@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
 import re
 from collections.abc import Iterator, Mapping
@@ -17,6 +18,7 @@ import urllib3
 from dashboard.core import state_dir
 from dashboard.paths import get_home, get_selected_state_dir
 from zkbridge.common.abbreviation import escape_invisible
+from zkbridge.common.cluster_names import ClusterChoiceError, resolve_name
 from zkbridge.launcher import run_dir
 
 Json = dict[str, Any]
@@ -26,6 +28,8 @@ TIMEOUT = urllib3.Timeout(connect=10, read=90)
 
 # These endpoints change nothing, although they use POST.
 READ_ONLY_POSTS = ("/decode", "/jobs/diff", "/jobs/diff-file", "/jobs/diff-history")
+
+CLUSTER_URL_SUFFIX = re.compile(r"/c/([^/]+)$")
 
 GUIDE = "'zooscope docs command-line'"
 
@@ -83,6 +87,9 @@ class Api:
     """The REST API of one cluster, or of the default cluster if ``cluster`` is empty.
 
     Parameters that are None or empty are omitted. Requests are never retried, and raise `ApiError` on failure.
+
+    Args:
+        cluster: A name or a title. The attribute is always the name.
     """
 
     def __init__(self, cluster: str) -> None:
@@ -92,8 +99,23 @@ class Api:
             raise click.ClickException(f"Zooscope's URL must start with http:// or https://: {self._connection.url}")
         if not re.fullmatch(r"[\w-]+", self._connection.token, re.ASCII):
             raise click.ClickException("The API token contains invalid characters.")
-        self.url = self._connection.url + (f"/c/{quote(cluster, safe='')}" if cluster else "")
+        self.url = self._connection.url
         self._pool = urllib3.PoolManager(timeout=TIMEOUT, retries=False)
+        if cluster:
+            self.cluster = self.resolve(cluster)
+            self.url = f"{CLUSTER_URL_SUFFIX.sub('', self.url)}/c/{quote(self.cluster, safe='')}"
+
+    @functools.cached_property
+    def titles(self) -> dict[str, str]:
+        """The title of each cluster that the user can view, by name."""
+        return dict(self.get("/clusters/titles"))
+
+    def resolve(self, cluster: str) -> str:
+        """Return the name of the cluster with this name or title, or '' for ''. Raise `ApiError` with the choices."""
+        try:
+            return cluster and resolve_name(cluster, self.titles)
+        except ClusterChoiceError as error:
+            raise ApiError("bad-request", str(error)) from None
 
     def get(self, endpoint: str, /, **query: object) -> Any:
         return self.send("GET", endpoint, **query)

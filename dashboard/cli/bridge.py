@@ -15,7 +15,7 @@ from dashboard.configuration import Role, load_clusters, resolve_redis_url
 from dashboard.paths import get_selected_state_dir
 from zkbridge import files
 from zkbridge.bridge import Bridge, BridgeConfig, Extension
-from zkbridge.common.clusters import Cluster, get_variable_name
+from zkbridge.common.clusters import Cluster, get_variable_name, select_cluster
 from zkbridge.features.notifications.notifier import NotificationConfig
 from zkbridge.features.tracing.feature import ProxyConfig
 from zkbridge.model.hidden import PathFilter
@@ -78,7 +78,7 @@ def bridge(
     # With --cluster, the cluster has the same name as in the web process, even without a file.
     configuration = startup.load_configuration(environ if cluster else clusters.require_cluster(environ), Role.BRIDGE)
     logging.getLogger("websockets").setLevel(logging.WARNING)
-    selected = clusters.select_cluster(configuration.clusters, cluster)
+    selected = select_cluster(configuration.clusters, cluster)
     if not (cluster or configuration.file or socket):
         raise click.UsageError("--zookeeper requires --socket, the Unix socket to listen on.")
     clusters.validate_cluster(selected, configuration.file)
@@ -99,7 +99,7 @@ def bridge(
     directory = directories.claim(selected)
 
     def load_notifications() -> NotificationConfig:
-        current = clusters.select_cluster(load_clusters(environ), cluster) if configuration.file else selected
+        current = select_cluster(load_clusters(environ), selected.name) if configuration.file else selected
         return clusters.build_notification_config(current, configuration.url)
 
     # aiohttp and requests would send the passwords in ~/.netrc to a receiver that was added in the browser.

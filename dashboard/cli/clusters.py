@@ -21,6 +21,7 @@ from zkbridge.common.clusters import (
     is_valid_url,
     list_cluster_variables,
     reject_cluster_variables,
+    select_cluster,
 )
 from zkbridge.features.notifications.notifier import NotificationConfig
 from zkbridge.features.notifications.receivers import (
@@ -78,15 +79,6 @@ def reject_cluster(environ: Mapping[str, str], supported: Sequence[str], context
     if get_file(environ):
         raise ConfigError(f"ZOOSCOPE_CONFIG would have no effect {context}. {advice}")
     reject_cluster_variables({**environ, **dict.fromkeys(supported, "")}, context, advice)
-
-
-def select_cluster(clusters: Sequence[Cluster], name: str) -> Cluster:
-    """Return the cluster with this name, or the only one if ``name`` is empty. Raise `ConfigError`."""
-    matches = [cluster for cluster in clusters if name in ("", cluster.name)]
-    if len(matches) != 1:
-        problem = f"Unknown cluster {name[:60]!r}" if name else "--cluster is required"
-        raise ConfigError(f"{problem}. Available: {', '.join(cluster.name for cluster in clusters)}.")
-    return matches[0]
 
 
 def find_cluster(environ: Mapping[str, str], name: str) -> tuple[Cluster, str]:

@@ -20,7 +20,7 @@ from dashboard.cli import clusters, flags, variables
 from dashboard.cli.reporting import EXIT_ERROR, EXIT_PROBLEMS, Progress, get_report_width, write_report
 from dashboard.configuration import get_file, read_config_file
 from dashboard.paths import get_home, get_selected_state_dir
-from zkbridge.common.clusters import Cluster, ConfigError, get_variable_name
+from zkbridge.common.clusters import Cluster, ConfigError, get_variable_name, select_cluster
 from zkbridge.doctor.addresses import add_silent_addresses
 from zkbridge.doctor.examination import Doctor
 from zkbridge.doctor.report import SCAN_FLAGS, format_text
@@ -73,7 +73,7 @@ def doctor(name: str, report_format: str, fail_on: str, **is_requested: bool) ->
     has_settings = any(environ.get(get_variable_name(setting), "").strip() for setting in _RESULT_SETTINGS)
     if not (clusters.names_cluster(environ) or has_settings) and (served := _list_served_clusters()):
         variables.check_names(served)
-        cluster, file = clusters.select_cluster(served, name or environ.get("ZOOSCOPE_CLUSTER", "").strip()), ""
+        cluster, file = select_cluster(served, name or environ.get("ZOOSCOPE_CLUSTER", "").strip()), ""
         sockets: Iterable[str] = [cluster.socket]
     else:
         cluster, file = clusters.find_cluster(environ, name)

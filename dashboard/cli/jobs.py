@@ -401,8 +401,9 @@ def diff(left: Znode, right: Znode | ExportFile | None, since: int | None, until
     if isinstance(right, Znode):
         if left.cluster and not right.cluster:
             raise click.UsageError("Name the cluster of RIGHT too.")
-        job = run(api, "/diff", {"left": left.path, "right": right.path, "cluster": right.cluster})
-        _write_report(job, ReportDiffs(api, job, cluster=right.cluster))
+        right_cluster = api.resolve(right.cluster)
+        job = run(api, "/diff", {"left": left.path, "right": right.path, "cluster": right_cluster})
+        _write_report(job, ReportDiffs(api, job, cluster=right_cluster))
     elif right:
         with open(right.name, "rb") as file:
             job = run(api, "/diff-file", {"path": left.path}, file)
@@ -464,7 +465,10 @@ def cp(
     """
     if include_changes and not (isinstance(source, Znode) and isinstance(destination, Znode) and at is None):
         raise click.UsageError("--include-changes does not apply to a file, or with --at.")
+    if isinstance(source, Znode):
+        source = source.resolve()
     if isinstance(destination, Znode):
+        destination = destination.resolve()
         announce_cluster(destination.cluster)
     live_rules = rules | {"existing": rules["existing"] or "overwrite", "parents": True, "delete_extra": delete or None}
     match source, destination:
@@ -499,7 +503,7 @@ def cp(
 @transfer_options("fail")
 def mv(znode: Znode, destination: Znode, **rules: object) -> None:
     """Move the subtree PATH within its cluster, so that DESTINATION becomes its root."""
-    if destination.cluster != znode.cluster:
+    if destination.resolve().cluster != znode.resolve().cluster:
         raise click.UsageError("Name the same cluster for both paths. Between clusters, use cp and then rm.")
     announce_cluster(znode.cluster)
     request = {"path": znode.path, "confirm": znode.path, "to": destination.path, "parents": True, **rules}

@@ -8,7 +8,7 @@ import click
 
 from dashboard.cli import flags, startup
 from dashboard.core import state_dir
-from zkbridge.common.clusters import Cluster
+from zkbridge.common.clusters import Cluster, select_cluster
 from zkbridge.protocol.frames import Binding, Hello
 
 
@@ -46,7 +46,7 @@ def links(roles: tuple[str, ...], cluster: str, base: str | None, connect: str, 
     def create_token(role: Role) -> str:
         if role != Role.VIEWER:
             return access_links.create_login_link(role)
-        selected = startup.select_served_cluster(cluster)
+        selected = select_cluster(startup.list_served_clusters(), cluster)
         clusters.bindings[selected.name] = _read_binding(selected)
         return access_links.get_or_create_invite_token(selected, startup.get_audit_actor())
 
@@ -99,7 +99,7 @@ def _read_binding(cluster: Cluster) -> Binding:
     reported = next((frame.binding for frame in frames if isinstance(frame, Hello)), None)
     principals = read_principals(cluster)
     if reported is None and "digest:" in principals:
-        raise click.ClickException(f"An invite link is bound to the credentials of {cluster.name}. Start it first.")
+        raise click.ClickException(f"An invite link is bound to the credentials of {cluster.title}. Start it first.")
     return reported or Binding(cluster.zookeeper, "\n".join(principals))
 
 

@@ -65,7 +65,7 @@ def get_flags(context: click.Context | None = None) -> Flags:
 
 def complete_cluster(context: click.Context, _: click.Parameter, incomplete: str) -> list[str]:
     try:
-        return [entry["name"] for entry in Api("").get("/clusters")["clusters"] if entry["name"].startswith(incomplete)]
+        return [name for name in Api("").titles if name.startswith(incomplete)]
     except click.ClickException:
         return []
 
@@ -99,7 +99,7 @@ def command(
             show_envvar=True,
             shell_complete=complete_cluster,
             metavar="NAME",
-            help="Cluster to use, if there are several.",
+            help="Name or title of the cluster, if there are several.",
         )(declared)
         return flag("--format", type=click.Choice(["text", "json"]), help="Format of the result.")(declared)
 
@@ -111,6 +111,10 @@ class Znode(NamedTuple):
 
     cluster: str
     path: str
+
+    def resolve(self) -> Znode:
+        """Return this location with the cluster's name, in case the user gave its title."""
+        return self._replace(cluster=self.cluster and Api(self.cluster).cluster)
 
 
 class ExportFile(NamedTuple):

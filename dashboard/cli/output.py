@@ -14,10 +14,11 @@ from typing import TextIO
 
 import click
 
-from dashboard.cli.api import Api, Json
+from dashboard.cli.api import CLUSTER_URL_SUFFIX, Api, Json
 from dashboard.cli.options import Znode, get_flags
 from dashboard.cli.reporting import escape
 from zkbridge.common.abbreviation import escape_invisible
+from zkbridge.common.cluster_names import format_choices
 from zkbridge.model.text import format_count
 
 # A longer cell is printed in full, but does not widen its column.
@@ -184,10 +185,11 @@ def warn_if_behind(cluster: Json) -> None:
 def announce_cluster(cluster: str) -> None:
     """Print the cluster that a command is about to change. Raise an error if there are several, and none was named."""
     api = Api(cluster)
-    if named := re.search(r"/c/([^/]+)$", api.url):  # ZOOSCOPE_URL can name it too.
-        note(f"Cluster: {named[1]}")
-    elif len(names := [entry["name"] for entry in api.get("/clusters")["clusters"]]) > 1:
-        raise click.UsageError(f"Name the cluster to change, with --cluster or CLUSTER:/PATH: {', '.join(names)}.")
+    if named := CLUSTER_URL_SUFFIX.search(api.url):  # ZOOSCOPE_URL can name it too.
+        note(f"Cluster: {api.titles.get(named[1], named[1])}")
+    elif len(api.titles) > 1:
+        choices = format_choices(api.titles)
+        raise click.UsageError(f"Name the cluster to change, with --cluster or CLUSTER:/PATH: {choices}.")
 
 
 def approve(target: Znode, plan: Json, *summary: str) -> bool:

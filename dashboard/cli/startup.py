@@ -6,7 +6,7 @@ import getpass
 import logging.config
 import os
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
 import click
@@ -124,19 +124,22 @@ def use_django(configuration: Configuration) -> Iterator[None]:
         raise click.ClickException(database.explain_error(error)) from None
 
 
-def select_served_cluster(name: str) -> Cluster:
-    """Return a cluster of the instance that Django is set up for. ``name`` can be empty if there is only one."""
+def list_served_clusters() -> Sequence[Cluster]:
+    """Return the clusters of the instance that Django is set up for. Raise `ConfigError`."""
     from django.conf import settings
 
     file = settings.STATE_DIR / CONFIG_FILE
     # The separate services can have taken over the state of `serve`, whose last clusters are then out of date.
     is_served = file.exists() and (is_in_use(settings.STATE_DIR) or not get_file(os.environ))
-    clusters = read_config_file(file) if is_served else settings.CLUSTERS
-    matches = [cluster for cluster in clusters if name in ("", cluster.name)]
-    if len(matches) != 1:
-        names = ", ".join(cluster.name for cluster in clusters)
-        raise click.ClickException(f"Specify a cluster. Available: {names or 'none'}.")
-    return matches[0]
+    return read_config_file(file) if is_served else tuple(settings.CLUSTERS)
+
+
+def read_served_titles() -> dict[str, str]:
+    """Return the titles of the instance's clusters by name, as far as they can be read."""
+    try:
+        return {cluster.name: cluster.title for cluster in list_served_clusters()}
+    except ConfigError:
+        return {}
 
 
 def get_audit_actor() -> str:

@@ -72,7 +72,7 @@ def status(application: str | None, table: str | None, terms: str | None, fail_o
 def _note_other_clusters(api: Api, name: str) -> None:
     """Name the other clusters, so that the user does not take the first cluster's status for the status of all."""
     others = [
-        f"{other['name']} ({other['health']})" for other in api.get("/clusters")["clusters"] if other["name"] != name
+        f"{other['title']} ({other['health']})" for other in api.get("/clusters")["clusters"] if other["name"] != name
     ]
     if others:
         note("", f"Other clusters, for --cluster: {', '.join(others)}.")

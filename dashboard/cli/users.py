@@ -13,6 +13,7 @@ from dashboard.cli import flags, startup
 from dashboard.cli.options import complete_cluster
 from dashboard.cli.reporting import format_examples
 from dashboard.cli.startup import get_audit_actor
+from zkbridge.common.clusters import select_cluster
 
 ROLE = click.Choice(["viewer", "operator", "admin"])
 
@@ -132,6 +133,7 @@ def _grant(username: str, permission: str, group: bool, path: str, cluster: str)
     from dashboard.accounts import users
 
     grantee = users.get_group(username) if group else users.get_user(username)
+    cluster = _resolve_cluster(cluster)
     users.grant(grantee, permission, path, cluster, get_audit_actor())
     click.echo(f"Granted to {username}: {_format_grant(permission, path, cluster)}.")
 
@@ -143,6 +145,8 @@ def _revoke(username: str, permission: str, group: bool, path: str, cluster: str
     from dashboard.accounts import users
 
     grantee = users.get_group(username) if group else users.get_user(username)
+    if not grantee.grants.filter(cluster=cluster).exists():  # A grant can outlast its cluster.
+        cluster = _resolve_cluster(cluster)
     users.revoke(grantee, permission, path, cluster, get_audit_actor())
     click.echo(f"Revoked from {username}: {_format_grant(permission, path, cluster)}.")
 
@@ -182,9 +186,19 @@ def _activate(username: str) -> None:
     click.echo(f"Activated {username}.")
 
 
+def _resolve_cluster(choice: str) -> str:
+    """Return the name for a value of ``--cluster``. It is taken as a name if this command knows no cluster."""
+    if not choice:
+        return ""
+    clusters = [cluster for cluster in startup.list_served_clusters() if cluster.zookeeper]
+    return select_cluster(clusters, choice).name if clusters else choice
+
+
 def _format_grant(permission: str, path: str, cluster: str) -> str:
     scope = "everywhere" if path == "/" else f"under {path}"
-    return f"{permission} {scope} on {cluster}" if cluster else f"{permission} {scope}"
+    if cluster:
+        scope += f" on {startup.read_served_titles().get(cluster, cluster)}"
+    return f"{permission} {scope}"
 
 
 def _read_password(file: str) -> str:

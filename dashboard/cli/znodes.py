@@ -357,7 +357,7 @@ def edit(znode: Znode) -> None:
         if is_written or not file.exists() or file.read_bytes() == old:
             shutil.rmtree(directory)
         else:
-            location = f"{znode.cluster}:{znode.path}" if znode.cluster else znode.path
+            location = f"{api.cluster}:{znode.path}" if api.cluster else znode.path
             command = shlex.join([CLI_COMMAND, "set", location, "--file", str(file)])
             note(f"Your edit was kept. To compare it with the current data and write it, run: {command}")
 

@@ -380,7 +380,7 @@ class Transfer(SubtreeOperation):
         delete_extra: After all writes have succeeded, delete the znodes that are not in the source.
         include_changes: Take a live source as it is when the plan is applied. The destination must still not change.
         topmost_parent: The topmost missing ancestor that the job can create, or None if all ancestors must exist.
-        cluster: The name of the destination cluster, for use in messages. Empty if it is also the source cluster.
+        cluster: The title of the destination cluster, for messages. Empty if it is also the source cluster.
     """
 
     _missing_parent_hint = 'Create it first, or send "parents": true.'

@@ -11,7 +11,7 @@ from __future__ import annotations
 import difflib
 import posixpath
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Annotated, Any, Literal
 from urllib.parse import urlsplit
 
@@ -20,6 +20,7 @@ from msgspec import Meta
 
 from zkbridge.common import alert_rules
 from zkbridge.common.alert_rules import Rule
+from zkbridge.common.cluster_names import ClusterChoiceError, format_choices, resolve_name
 from zkbridge.common.config_fields import InvalidFieldError, convert_fields
 from zkbridge.protocol.alerts import Route
 from zkbridge.protocol.prefixes import covers, get_prefixes_under, is_covered
@@ -342,6 +343,20 @@ def read_variables(environ: Mapping[str, str]) -> dict[str, Any]:
             table[subtable] = values
     _refer_to_secret_variables(table, environ)
     return table
+
+
+def select_cluster(clusters: Sequence[Cluster], choice: str) -> Cluster:
+    """Return the cluster with this name or title, or the only one if ``choice`` is empty. Raise `ConfigError`."""
+    titles = {cluster.name: cluster.title for cluster in clusters}
+    if not choice:
+        if len(clusters) != 1:
+            raise ConfigError(f"--cluster is required. Available: {format_choices(titles)}.")
+        return clusters[0]
+    try:
+        name = resolve_name(choice, titles)
+    except ClusterChoiceError as error:
+        raise ConfigError(str(error)) from None
+    return next(cluster for cluster in clusters if cluster.name == name)
 
 
 def derive_name(title: str) -> str:

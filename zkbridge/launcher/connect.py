@@ -203,7 +203,7 @@ class Connect(Serve):
                 del self._running[name]
                 bridge.reporter.cancel()
                 await self.supervisor.remove(bridge.spec.program)
-                self.terminal.print_step(name, "disconnected by an admin")
+                self.terminal.print_step(bridge.stored.title, "disconnected by an admin")
         started = []
         for cluster in clusters:
             if cluster.name not in self._running:

@@ -183,9 +183,9 @@ class ConnectionStore:
             if name.lower() in map(str.lower, entries):  # A name is also a directory, and macOS ignores case.
                 raise CommandError("exists", f"Another cluster already has the URL /c/{name}/.", "Choose another name.")
         elif name not in entries:
-            raise CommandError("invalid-state", f"{name} has been removed.", "Reload the page.")
+            raise CommandError("invalid-state", "This cluster has been removed.", "Reload the page.")
         elif isinstance(change, EditConnection) and change.etag != entries[name].connection.etag:
-            message = f"{name} has been edited since you opened this page, so nothing was saved."
+            message = f"{entries[name].connection.title} was edited after you opened this page, so nothing was saved."
             raise CommandError("invalid-state", message, "Reload the page, and make your changes again.")
 
     def _read(self) -> str:

@@ -60,7 +60,7 @@ class Serve(Site):
     async def report_status(self, bridge: BridgeSpec) -> None:
         """Print a message whenever a bridge's connection state changes."""
         status_filter = StatusFilter()
-        label = bridge.program.removeprefix("bridge-")
+        label = bridge.program if bridge.program == "bridge" else bridge.cluster.title
         latest: Status | None = None
 
         def report() -> None:

@@ -101,7 +101,7 @@ def read_environments(serve: Command) -> dict[str, str]:
 @pytest.mark.thorough
 async def test_clusters_and_their_secrets_are_isolated(serve: Command) -> None:
     await asyncio.to_thread(serve.wait_until_ready)
-    await asyncio.to_thread(serve.wait_for_output, "prod     live", 60)
+    await asyncio.to_thread(serve.wait_for_output, "Production live", 60)
     await asyncio.to_thread(serve.wait_for_output, "gone     connecting: 127.0.0.1:1: nothing is listening", 60)
     assert "Read-only clusters: spare, gone" in serve.output
     running = serve.running()

@@ -7,6 +7,7 @@ import { otherClusterUrl } from "../../api/urls";
 import { escapeInvisible, renderZnodePath } from "../../format/names";
 import { truncateName } from "../../format/truncated_names";
 import { formatExactTime } from "../../playback/point_in_time";
+import type { ClusterSummary } from "../../live/view";
 import { Dialog } from "../../ui/dialog";
 import { closeButton, messageDialog, pathHeading, errorNote } from "../../ui/form";
 import "./job_report";
@@ -91,7 +92,7 @@ export class JobDialog extends Dialog {
       return messageDialog("Not found", message, this.close);
     }
     return html`<div class="dialog-form">
-      ${renderHeading(job)} ${renderJobProgress(job)} ${renderJobStatus(job, { announce: true })}
+      ${renderHeading(job, this.view.clusters)} ${renderJobProgress(job)} ${renderJobStatus(job, { announce: true })}
       ${errorNote(job.problem ?? null)} ${renderWriteWarnings([job])}
       ${renderCounterWarning(job.report, { headline: false })}
       <zs-job-report
@@ -159,8 +160,9 @@ function renderFollowUp({ label, variant, onClick }: FollowUp): TemplateResult {
 }
 
 /** Renders the title and what the job works on. The two kinds of diff are recognized by their parameters. */
-function renderHeading(job: Job): TemplateResult {
-  const { left, right, from, to, cluster } = job.parameters;
+function renderHeading(job: Job, clusters: readonly ClusterSummary[]): TemplateResult {
+  const { left, right, from, to, cluster: clusterName } = job.parameters;
+  const cluster = clusters.find(({ name }) => name === clusterName)?.title ?? clusterName;
   // A history diff compares one subtree at the times `from` and `to`.
   const isHistoryDiff = typeof from === "number";
   if (isHistoryDiff) {

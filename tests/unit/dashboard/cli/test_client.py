@@ -29,6 +29,11 @@ from zkbridge.launcher import run_dir
 HEAVY_PACKAGES = {"aiohttp", "asyncio", "channels", "django", "duckdb", "kazoo", "pydantic", "twisted", "websockets"}
 
 
+@pytest.fixture(autouse=True)
+def use_one_cluster(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Api, "titles", {"prod": "Production"})
+
+
 def parse(line: str) -> dict[str, object]:
     name, *arguments = shlex.split(line)
     root = zooscope.make_context("zooscope", [name])
@@ -90,7 +95,7 @@ def test_incomplete_result_is_an_error(monkeypatch: pytest.MonkeyPatch, line: st
     report = {"counts": {"same": 1}, "differences": [], "truncated": False, "incomplete": is_incomplete}
     page = {"znodes": [], "next": "", "stale_since": None, "omitted_count": int(is_incomplete)}
     job = {"kind": "subtree.diff", "path": "/a", "state": "done", "message": "", "report": report, "parameters": {}}
-    response = page | {"clusters": [], "job": job}
+    response = page | {"job": job}
     monkeypatch.setenv("ZOOSCOPE_URL", "http://127.0.0.1:1")
     monkeypatch.setenv("ZOOSCOPE_TOKEN", "zs_x")
     monkeypatch.setattr(Api, "send", lambda *arguments, **query: response)
@@ -177,7 +182,7 @@ def test_warnings_of_a_plan_are_printed_before_it_is_applied(
     def send(api: Api, method: str, path: str, body: Json | None = None, **query: object) -> Json:
         if body and "dry_run_id" in body:
             raise click.ClickException("Stop before the first write.")
-        return {"clusters": [], "job": plan}
+        return {"grants": [], "job": plan}
 
     monkeypatch.setenv("ZOOSCOPE_URL", "http://127.0.0.1:1")
     monkeypatch.setenv("ZOOSCOPE_TOKEN", "zs_x")
@@ -204,7 +209,7 @@ def test_interrupted_restore_prints_a_command_with_its_change_id(
             "report": report,
             "parameters": parameters,
         }
-        return {"clusters": [], "job": job | {"state": "done" if parameters["dry_run"] else "canceled"}}
+        return {"job": job | {"state": "done" if parameters["dry_run"] else "canceled"}}
 
     monkeypatch.setenv("ZOOSCOPE_URL", "http://127.0.0.1:1")
     monkeypatch.setenv("ZOOSCOPE_TOKEN", "zs_x")

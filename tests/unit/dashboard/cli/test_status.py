@@ -34,7 +34,7 @@ def test_command_warns_while_the_bridge_is_catching_up(
         "problems": [],
         "connection": connection,
     }
-    responses = {"/overview": {"cluster": cluster, "servers": []}, "/history": []}
+    responses = {"/overview": {"cluster": cluster, "servers": []}, "/history": [], "/clusters/titles": {"prod": "prod"}}
     monkeypatch.setenv("ZOOSCOPE_URL", "http://localhost:1")
     monkeypatch.setenv("ZOOSCOPE_TOKEN", "token")
     monkeypatch.setattr(Api, "get", lambda api, path, /, **query: responses[path])
