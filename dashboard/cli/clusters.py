@@ -155,13 +155,13 @@ def _read_receivers(cluster: Cluster, *, check: bool = False) -> list[Receiver]:
     if (webhook := cluster.webhook) is not None:
         receivers.append(Webhook(_read_url("webhook", webhook.url, webhook.url_env)))
     if cluster.notifications is not None:
-        receivers += _read_apprise_urls(cluster.notifications, check=check)
+        receivers += _read_apprise_urls(cluster.notifications, cluster.title, check=check)
     for name, table in cluster.receivers.items():
         key = f"receivers.{name}.url_file"
         if name in (receiver.name for receiver in receivers):
             raise SettingError(key, f"another receiver is already named {name}.")
         try:
-            receiver = create_receiver(secret_files.read_secret_file(key, table.url_file).strip(), name)
+            receiver = create_receiver(secret_files.read_secret_file(key, table.url_file).strip(), name, cluster.title)
             if check and isinstance(receiver, AppriseReceiver):
                 check_apprise_urls([receiver])
         except InvalidUrlsError as error:
@@ -180,7 +180,7 @@ def _read_url(table: str, url: str, variable: str, file: str = "") -> str:
     return url
 
 
-def _read_apprise_urls(notifications: Notifications, *, check: bool) -> list[AppriseReceiver]:
+def _read_apprise_urls(notifications: Notifications, cluster_title: str, *, check: bool) -> list[AppriseReceiver]:
     if notifications.urls_env:
         key = "notifications.urls_env"
         lines = secret_files.read_secret_variable(key, notifications.urls_env, os.environ).split()
@@ -188,7 +188,7 @@ def _read_apprise_urls(notifications: Notifications, *, check: bool) -> list[App
         key = "notifications.urls_file"
         lines = secret_files.read_text_file(key, notifications.urls_file).splitlines()
     try:
-        receivers = parse_apprise_urls(lines)
+        receivers = parse_apprise_urls(lines, cluster_title)
         if check:
             check_apprise_urls(receivers)
     except InvalidUrlsError as error:

@@ -12,8 +12,9 @@ from urllib.parse import urlencode
 import msgspec
 from msgspec.structs import replace
 
-from zkbridge.common.abbreviation import abbreviate
+from zkbridge.common.abbreviation import abbreviate, escape_invisible
 from zkbridge.common.alert_rules import MAX_TEXT_LENGTH
+from zkbridge.common.check_ids import BUILT_IN_CHECKS
 from zkbridge.model.text import format_count, format_duration
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import Problem, Severity
@@ -23,6 +24,9 @@ MAX_MESSAGE_CHARS = 500
 MAX_EVIDENCE_CHARS = 300
 MAX_REMEDY_CHARS = 400
 MAX_APPLICATION_CHARS = 60
+# With the severity and the cluster, a title stays within Apprise's limit of 250 characters.
+MAX_HEADLINE_CHARS = 140
+MAX_CLUSTER_CHARS = 60
 
 # Begins the `Notification.problem` of a group, and no problem ID.
 GROUP_PREFIX = "*"
@@ -34,9 +38,15 @@ _MENTION_OR_LINK = re.compile(
     | (?<=:)(?=/)                 # https://host
     | (?<=\])(?=[(\[:])           # [text](target)
     | (?<=\w\.)(?=[^\W\d_]{2})    # example.com
+    | (?<==)(?=\?)                # =?utf-8?q?=40all?=, which a mail client decodes in a subject
     """,
     re.VERBOSE,
 )
+
+_UNCONFIRMED_PREFIX = "Unconfirmed, because the check has no current data. Last observed: "
+
+# Separates the reason for a resolution from the original message.
+_QUOTATION_MARKER = ". Was: "
 
 _APPRISE_TYPES = {"critical": "failure", "warning": "warning", "advice": "info"}
 
@@ -81,7 +91,7 @@ def build_notification(problem: Problem, text: str, cluster: str, public_url: st
     since_ms = now_ms if problem.since is None else problem.since
     message = problem.message
     if problem.unconfirmed_since is not None:
-        message = f"Unconfirmed, because the check has no current data. Last observed: {message}"
+        message = _UNCONFIRMED_PREFIX + message
     query = urlencode({"incident": problem.incident}) if problem.incident else ""
     link = problem.link or f"/health?{query}".removesuffix("?")
     return Notification(
@@ -134,7 +144,7 @@ def build_resolution(firing: Notification, reason: str, now_ms: Ms) -> Notificat
         id=_hash(firing.id, "resolved"),
         state="resolved",
         at=now_ms,
-        message=f"{reason}. Was: {firing.message}",
+        message=f"{reason}{_QUOTATION_MARKER}{firing.message}",
         evidence="",
         remedy="",
         text="",
@@ -169,7 +179,7 @@ def format_for_webhook(notification: Notification) -> dict[str, Any]:
     return payload
 
 
-def format_for_people(notification: Notification) -> dict[str, str]:
+def format_for_people(notification: Notification, cluster_title: str = "") -> dict[str, str]:
     """Return the title, body, type, key and link of an Apprise notification.
 
     The message and the evidence can contain znode names and data, such as '@all' or a URL. Apprise escapes those for
@@ -177,18 +187,39 @@ def format_for_people(notification: Notification) -> dict[str, str]:
     """
     # A resolution has no evidence, which leaves room for its reason and the whole quotation.
     max_chars = MAX_MESSAGE_CHARS + (MAX_EVIDENCE_CHARS if notification.state == "resolved" else 0)
-    message = abbreviate(_MENTION_OR_LINK.sub("\u200b", notification.message), max_chars)
-    evidence = abbreviate(_MENTION_OR_LINK.sub("\u200b", notification.evidence), MAX_EVIDENCE_CHARS)
+    message = _defuse(notification.message, max_chars)
+    evidence = _defuse(notification.evidence, MAX_EVIDENCE_CHARS)
     label = notification.severity if notification.state == "firing" else notification.state
-    about = _MENTION_OR_LINK.sub("\u200b", notification.application) or notification.alert
+    cluster = _defuse(cluster_title or notification.cluster, MAX_CLUSTER_CHARS)
     lines = (message, evidence, _format_omitted(notification), notification.remedy, notification.text, notification.url)
     return {
-        "title": f"[{label.upper()}] {about} on {notification.cluster} (Zooscope)",
+        # DingTalk's and Feishu's bots can require the keyword "Zooscope".
+        "title": f"[{label.upper()}] {cluster}: {_format_headline(notification)} (Zooscope)",
         "body": "\n".join(filter(None, lines)),
         "type": "success" if notification.state == "resolved" else _APPRISE_TYPES[notification.severity],
         "key": derive_key(notification.cluster, notification.problem),
         "link": notification.url,
     }
+
+
+def _format_headline(notification: Notification) -> str:
+    """Say in one line what is wrong. A resolution repeats the line of its alert, so that people can pair the two."""
+    message = notification.message.replace(_UNCONFIRMED_PREFIX, "Unconfirmed: ", 1)
+    if notification.state == "resolved":
+        message = message.split(_QUOTATION_MARKER, 1)[-1]
+    rule = "" if notification.alert in BUILT_IN_CHECKS else notification.alert
+    source = notification.application or rule
+    sentences = escape_invisible(" ".join(message.split())).removesuffix(".").split(". ")
+    if source.casefold() not in sentences[0].casefold():
+        sentences[0] = f"{escape_invisible(source)}: {sentences[0]}"
+    while len(sentences) > 1 and len(". ".join(sentences)) > MAX_HEADLINE_CHARS:
+        sentences.pop()
+    headline = _defuse(". ".join(sentences), MAX_HEADLINE_CHARS)
+    return f"{headline}, and {notification.omitted:,} more" if notification.omitted else headline
+
+
+def _defuse(text: str, max_chars: int) -> str:
+    return abbreviate(_MENTION_OR_LINK.sub("\u200b", text), max_chars)
 
 
 def _hash(*parts: object) -> str:

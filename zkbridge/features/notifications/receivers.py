@@ -154,9 +154,10 @@ class AppriseReceiver:
 
     url: str = field(repr=False)
     name: str
+    cluster_title: str = ""
 
     async def send(self, notification: Notification) -> Failure | None:
-        request = {"addresses": [self.url], **format_for_people(notification)}
+        request = {"addresses": [self.url], **format_for_people(notification, self.cluster_title)}
         try:
             process = await asyncio.create_subprocess_exec(
                 *WORKER_COMMAND,
@@ -189,7 +190,7 @@ class InvalidUrlsError(ValueError):
     """A configured URL is unusable. The message never contains any part of it."""
 
 
-def parse_apprise_urls(lines: Iterable[str]) -> list[AppriseReceiver]:
+def parse_apprise_urls(lines: Iterable[str], cluster_title: str = "") -> list[AppriseReceiver]:
     """Parse lines of the form 'URL' or 'NAME=URL'. An unnamed receiver is named after its position, as in 'url-2'.
 
     Raises:
@@ -202,16 +203,16 @@ def parse_apprise_urls(lines: Iterable[str]) -> list[AppriseReceiver]:
             name, url = f"url-{number}", line
         if name in (WEBHOOK_NAME, *(receiver.name for receiver in receivers)):
             raise InvalidUrlsError(f"has a receiver named {name}, but that name is taken. Choose another one.")
-        receivers.append(AppriseReceiver(url, name))
+        receivers.append(AppriseReceiver(url, name, cluster_title))
     if not receivers:
         raise InvalidUrlsError("contains no URL.")
     return receivers
 
 
-def create_receiver(url: str, name: str) -> Webhook | AppriseReceiver:
+def create_receiver(url: str, name: str, cluster_title: str = "") -> Webhook | AppriseReceiver:
     """Return a webhook for an HTTP URL other than Slack's. Raise `InvalidUrlsError` if that is invalid."""
     if _get_scheme(url) not in ("http", "https"):
-        return AppriseReceiver(url, name)
+        return AppriseReceiver(url, name, cluster_title)
     if not is_valid_url(url):
         raise InvalidUrlsError("has an invalid http:// or https:// URL.")
     return Webhook(url, name)

@@ -130,7 +130,7 @@ async def test_chat_message_has_the_remedy_the_text_and_the_link(receiver: Recei
     assert await mattermost.send(make_notification("/@channel is full.", "@ann: https://wiki.example")) is None
     assert receiver.received[0]["username"] == "Zooscope"
     assert receiver.received[0]["text"].splitlines() == [
-        "[CRITICAL] quota on prod (Zooscope)",
+        "[CRITICAL] prod: /@\u200bchannel is full (Zooscope)",
         "/@\u200bchannel is full.",
         "/@\u200bchannel is full.",
         "Raise the quota.",

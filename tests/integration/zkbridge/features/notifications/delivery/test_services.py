@@ -84,7 +84,7 @@ async def test_pagerduty_alert_is_resolved_with_the_key_that_triggered_it(proxie
     assert trigger["payload"].items() >= {"severity": "critical", "group": "storage"}.items()
     assert "apprise" not in json.dumps(trigger).lower()
     summary = trigger["payload"]["summary"]
-    assert summary.startswith("[CRITICAL] quota on prod")
+    assert summary.startswith("[CRITICAL] prod: ")
     assert len(summary) <= 1_024
 
 
@@ -92,7 +92,7 @@ async def test_slack_message_comes_from_zooscope_and_names_the_application(proxi
     slack = AppriseReceiver("https://hooks.slack.com/services/TokenA/TokenB/TokenC", "chat")
     assert await slack.send(replace(make_notification(), application="Kafka at /@all")) is None
     ((_, body),) = proxied
-    assert body["attachments"][0]["title"].startswith("[CRITICAL] Kafka at /@\u200ball on prod")
+    assert body["attachments"][0]["title"].startswith("[CRITICAL] prod: Kafka at /@\u200ball: ")
     assert body["attachments"][0]["footer"] == "Zooscope"
     assert "apprise" not in json.dumps(body).lower()
 
@@ -123,7 +123,7 @@ async def test_teams_gets_a_card_at_the_pasted_url(proxied: Requests, prefix: st
     card = body["attachments"][0]["content"]
     assert (card["type"], "entities" in card["msteams"]) == ("AdaptiveCard", False)
     title, text = (block["text"] for block in card["body"])
-    assert "quota on prod" in title
+    assert "prod: <\u200bat>ann" in title
     assert LINK in text
 
 
@@ -146,7 +146,7 @@ async def test_fields_of_a_service_reach_its_url(
     assert await send_through_form(service, **fields) is None
     ((url, body),) = proxied
     assert re.fullmatch(expected_url, url)
-    assert "quota on prod (Zooscope)" in json.dumps(body)
+    assert re.search(r"prod: .+ \(Zooscope\)", json.dumps(body))
 
 
 @pytest.mark.usefixtures("proxied")
