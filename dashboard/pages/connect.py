@@ -29,7 +29,7 @@ from dashboard.core.errors import RequestError, make_error
 from dashboard.jobs import store
 from dashboard.live.connections import Connections
 from dashboard.pages.views import render_page, sign_in_required
-from zkbridge.common.clusters import Cluster, derive_name
+from zkbridge.common.clusters import WILDCARD_REFUSAL, Cluster, derive_name
 from zkbridge.common.connections import (
     AddConnection,
     AddReceiver,
@@ -124,6 +124,8 @@ class ConnectForm(forms.Form):
         lines = self.cleaned_data["redacted"].splitlines()
         paths = tuple(dict.fromkeys(path for line in lines for path in _parse_paths(line.strip())))
         for path in paths:
+            if "*" in path:
+                raise forms.ValidationError(f"A path {WILDCARD_REFUSAL}")
             try:
                 check_path(path)
             except InvalidTopicError as error:

@@ -48,6 +48,12 @@ JUTE_MAXBUFFER_RANGE = range(1_000_000_000)
 # .invalid domain is reserved and never resolves (RFC 6761).
 DATA_DIRECTORY_CONNECT_STRING = "data-directory.invalid:2181"
 
+# Why `redacted`, `hidden` and `protected` refuse a '*'. It is valid in a path, so it would silently match nothing.
+WILDCARD_REFUSAL = (
+    "cannot contain '*', because wildcards are not supported. List each path. For a znode with a literal '*' in its "
+    "name, list its parent."
+)
+
 # Fields of this type are resolved relative to the directory of the configuration file.
 LocalPath = Annotated[str, Meta(title="a path")]
 VariableName = Annotated[
@@ -524,6 +530,8 @@ def _check_cluster(cluster: Cluster) -> None:
             raise _InvalidKeyError("must contain only printable characters.", key)
     for key in ("protected", "hidden", "redacted"):
         for path in getattr(cluster, key):
+            if "*" in path:
+                raise _InvalidKeyError(WILDCARD_REFUSAL, key)
             try:
                 check_path(path)
             except InvalidTopicError as error:

@@ -82,7 +82,10 @@ class CredentialIndex:
         if omitted_count := len(self._paths_by_root) - len(listed):
             entries.append(f"{omitted_count:,} more")
         problem = UNREDACTED.build_problem("advice", ZOOSCOPE, f"Viewers can read {format_list(entries)}.")
-        added = [root for root, _ in listed if len(root) <= MAX_ANCESTOR_CHARS and root.isprintable()]
+        # With a "*" in the setting, Zooscope would not start.
+        added = [
+            root for root, _ in listed if len(root) <= MAX_ANCESTOR_CHARS and root.isprintable() and "*" not in root
+        ]
         if added:
             # The setting replaces the current one, so it repeats its paths, unless that would reveal a hidden one.
             current = [path for path in self._filter.redacted if not self._filter.hides(path)]

@@ -19,6 +19,7 @@ from zkbridge.common.clusters import (
     Webhook,
     from_variables,
     parse_clusters,
+    select_cluster,
 )
 from zkbridge.protocol.alerts import Route
 
@@ -409,3 +410,23 @@ def test_hidden_and_redacted_paths_include_their_quotas(zookeeper: str) -> None:
     assert cluster.redacted == ("/", "/c", "/zookeeper/quota/c")
     table |= {"hidden": list(cluster.hidden), "redacted": list(cluster.redacted)}
     assert parse_clusters({"clusters": {"a": table}}, "clusters.toml", "/") == (cluster,)
+
+
+@pytest.mark.parametrize("key", ["redacted", "hidden", "protected"])
+def test_restricted_paths_refuse_only_an_asterisk(key: str) -> None:
+    with pytest.raises(ConfigError, match=rf"z.toml, \[clusters.a\], {key}: .*parent"):
+        parse_clusters({"clusters": {"a": {"zookeeper": "zk", key: ["/a", "/config/*/password"]}}}, "z.toml", "/")
+    variable = f"ZOOSCOPE_{key.upper()}"
+    with pytest.raises(ConfigError, match=f"{variable}: .*parent"):
+        from_variables({variable: "/a,/b*"}, "a", "/")
+    assert "/a?[b]{c}+$" in getattr(from_variables({variable: "/a?[b]{c}+$"}, "a", "/"), key)
+
+
+def test_cluster_is_selected_by_its_exact_name_or_else_by_an_unambiguous_title() -> None:
+    titles = {"dev": "Test", "old": "dev", "a": "Twin", "b": "twin"}
+    configured = [Cluster(name, title=title) for name, title in titles.items()]
+    assert [select_cluster(configured, choice).name for choice in ("dev", "DEV", "tEST")] == ["dev", "old", "dev"]
+    with pytest.raises(ConfigError, match="a, b"):
+        select_cluster(configured, "Twin")
+    with pytest.raises(ConfigError, match=r"Test \(dev\)"):
+        select_cluster(configured, "prod")
