@@ -28,6 +28,7 @@ from dashboard.core.errors import RequestError
 from dashboard.core.json_encoder import PortableJsonEncoder
 from dashboard.live.access import AuthorizedHub, find_hub
 from dashboard.live.bridge_connection import BRIDGE_UNRESPONSIVE, CallError
+from zkbridge.protocol.alerts import ReceiverTestResult, RuleTestResult
 from zkbridge.protocol.base import ErrorInfo, Message
 from zkbridge.protocol.calls import VIEW, Command, ParamsT, ResultT
 
@@ -189,11 +190,21 @@ async def _execute_and_record(
         try:
             if isinstance(outcome, ErrorInfo):
                 await record_failure(entry, outcome)
+            elif _is_failed_test(outcome.result):
+                response = msgspec.to_builtins(outcome.result)
+                await audit_log.close_entry(entry, Result.FAILED, response, audit_log.NOT_DELIVERED)
             else:
                 await audit_log.close_entry(entry, Result.OK, {} if is_result_secret else outcome.to_json())
         except Exception:
             logger.exception("Could not store the result of audit log entry %s", entry.pk)
     return outcome
+
+
+def _is_failed_test(result: object) -> bool:
+    """Return whether a command has succeeded only in finding out that its test notification was not delivered."""
+    if isinstance(result, RuleTestResult):
+        return any(result.deliveries.values())
+    return isinstance(result, ReceiverTestResult) and bool(result.error)
 
 
 async def record_failure(entry: AuditEntry, error: ErrorInfo) -> None:

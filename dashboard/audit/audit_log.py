@@ -16,6 +16,9 @@ from dashboard.audit.models import AuditEntry, ImmutableEntryError
 
 Result = AuditEntry.Result
 
+# The code of a test notification that failed.
+NOT_DELIVERED = "not-delivered"
+
 # The number of entries that this process has written, by action.
 entries_written: Counter[str] = Counter()
 

@@ -40,6 +40,7 @@ ACTIONS = (
     "cluster.add",
     "cluster.edit",
     "cluster.remove",
+    "cluster.receiver.test",
     "cluster.receiver.add",
     "cluster.receiver.remove",
     "cluster.heartbeat.set",

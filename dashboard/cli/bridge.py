@@ -17,6 +17,7 @@ from zkbridge import files
 from zkbridge.bridge import Bridge, BridgeConfig, Extension
 from zkbridge.common.clusters import Cluster, get_variable_name, select_cluster
 from zkbridge.features.notifications.notifier import NotificationConfig
+from zkbridge.features.notifications.receivers import ignore_netrc
 from zkbridge.features.tracing.feature import ProxyConfig
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.limits import ServerLimits
@@ -102,8 +103,7 @@ def bridge(
         current = select_cluster(load_clusters(environ), selected.name) if configuration.file else selected
         return clusters.build_notification_config(current, configuration.url)
 
-    # aiohttp and requests would send the passwords in ~/.netrc to a receiver that was added in the browser.
-    os.environ["NETRC"] = os.devnull
+    ignore_netrc()
     config = BridgeConfig(
         name=selected.title,
         socket=Path(socket or selected.socket).absolute(),

@@ -24,6 +24,7 @@ from zkbridge.common.connections import (
     ConnectionRequest,
     ListConnections,
     TryConnection,
+    TryReceiver,
 )
 
 # Longer than the launcher takes for a connection test, or waits for a new bridge.
@@ -41,9 +42,9 @@ class Connections:
         self._lock = asyncio.Lock()  # Keeps an older reply from being applied after a newer one.
         self._assign_hubs(configured)
 
-    async def call(self, request: ListConnections | TryConnection) -> ConnectionReply:
+    async def call(self, request: ListConnections | TryConnection | TryReceiver) -> ConnectionReply:
         """Send a request to the launcher, and adopt the clusters in its reply. Raise `RequestError` without a reply."""
-        if isinstance(request, TryConnection):
+        if isinstance(request, TryConnection | TryReceiver):
             return await _send(request)
         async with self._lock:
             reply = await _send(request)

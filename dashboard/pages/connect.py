@@ -45,10 +45,12 @@ from zkbridge.common.connections import (
     SetHeartbeat,
     Submission,
     TryConnection,
+    TryReceiver,
 )
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.topics import InvalidTopicError, check_path
 
-Action = TryConnection | Change
+Action = TryConnection | TryReceiver | Change
 
 FORM_IS_OFF = make_error(
     "not-found",
@@ -163,8 +165,22 @@ async def connect_view(request: HttpRequest, user: SignedInUser, granted: Cluste
 
 
 def respond_with_error(request: HttpRequest, error: RequestError) -> HttpResponse:
-    is_script = request.method == "POST"
-    return errors.json_response(error.info) if is_script else errors.error_response(request, error.info)
+    if request.method == "POST":
+        return errors.json_response(error.info, **error.details)
+    return errors.error_response(request, error.info)
+
+
+def raise_for_error(reply: ConnectionReply) -> None:
+    """Raise `RequestError` if the launcher has refused a request."""
+    if reply.error is not None:
+        message = f"{reply.error.message} {reply.error.hint}".strip()
+        raise _build_form_error(reply.error, {reply.error_field: message} if reply.error_field else {})
+
+
+def _build_form_error(info: ErrorInfo, messages_by_field: dict[str, str]) -> RequestError:
+    error = RequestError(info)
+    error.details["fields"] = messages_by_field
+    return error
 
 
 async def list_entries(request: HttpRequest, user: SignedInUser) -> tuple[ConnectionReply, Entry | None]:
@@ -173,8 +189,7 @@ async def list_entries(request: HttpRequest, user: SignedInUser) -> tuple[Connec
         raise RequestError(FORM_IS_OFF)
     await _require_admin(user)
     reply = await _get_connections(request).call(ListConnections())
-    if reply.error is not None:
-        raise RequestError(reply.error)
+    raise_for_error(reply)
     # A cluster is private as soon as the file says so, and for as long as it runs that way.
     private = {cluster.name for cluster in reply.clusters if cluster.private}
     names = {entry.connection.name: entry for entry in reply.entries}
@@ -215,7 +230,8 @@ def read_form(form: forms.Form) -> dict[str, Any]:
     """Return the cleaned fields, or raise `RequestError`."""
     if not form.is_valid():
         messages = (f"{field.label}: {message}" for field in form for message in field.errors)
-        raise RequestError(make_error("bad-request", " ".join(messages)))
+        by_field = {field.name: " ".join(map(str, field.errors)) for field in form if field.errors}
+        raise _build_form_error(make_error("bad-request", " ".join(messages)), by_field)
     return dict(form.cleaned_data)
 
 
@@ -256,12 +272,12 @@ def _choose_name(title: str) -> str:
 async def _submit(request: HttpRequest, user: SignedInUser, action: Action) -> HttpResponse:
     name = action.name
     reply = await perform(request, user, action)
-    if isinstance(action, TryConnection):  # A diagnosis is the result of a test, not a failed request.
+    # A diagnosis is the result of a test, not a failed request.
+    if isinstance(action, TryConnection) and not reply.error_field:
         return JsonResponse(msgspec.to_builtins({"problem": reply.error} if reply.error else reply.trial))
     if reply.question is not None:
         return JsonResponse(msgspec.to_builtins(reply.question))
-    if reply.error is not None:
-        raise RequestError(reply.error)
+    raise_for_error(reply)
     is_removed = isinstance(action, RemoveConnection)
     return JsonResponse(
         {"location": f"{settings.PREFIX}/connect" if is_removed else f"{clusters.get_url_prefix(name)}/"}
@@ -294,18 +310,24 @@ async def _perform(actor: audit_log.Actor, connections: Connections, action: Act
         entry.parameters |= {"removed": not action.url}
     await sync_to_async(audit_log.open_entry)(entry)
     try:
-        if isinstance(action, TryConnection):
+        if isinstance(action, TryConnection | TryReceiver):
             reply = await connections.call(action)
         else:
             reply = await connections.apply(action, store.has_running_job, lambda: _revoke_access(action, actor))
     except RequestError as error:
         reply = ConnectionReply([], [], error=error.info)
-    if error_info := reply.error or (reply.question and UNCONFIRMED):
+    if error_info := _get_failure(reply):
         result = audit_log.Result.UNKNOWN if error_info.code == "unknown" else audit_log.Result.FAILED
         await audit_log.close_entry(entry, result, {"problem": msgspec.to_builtins(error_info)}, error_info.code)
         return reply
     await audit_log.close_entry(entry, audit_log.Result.OK, {"result": "ok"})
     return reply
+
+
+def _get_failure(reply: ConnectionReply) -> ErrorInfo | None:
+    if reply.delivery is not None and reply.delivery.error:
+        return make_error(audit_log.NOT_DELIVERED, reply.delivery.error)
+    return UNCONFIRMED if reply.question else reply.error
 
 
 @sync_to_async

@@ -36,16 +36,10 @@ def _matching_field(label: str, pattern: str, message: str, **options: Any) -> f
     return field
 
 
-def _secret(field: forms.CharField) -> forms.CharField:
-    """Mark a field that the page empties after a refusal."""
-    field.widget.attrs["data-secret"] = True
-    return field
-
-
 def _url_field(pattern: str, example: str) -> forms.CharField:
     field = _matching_field("Webhook URL", pattern, f"Paste the whole URL. It looks like {example}")
     field.widget.attrs["placeholder"] = example
-    return _secret(field)
+    return field
 
 
 class ServiceForm(forms.Form):
@@ -66,7 +60,7 @@ class EmailForm(ServiceForm):
     encryption = choice_field("Encryption", {"starttls": "STARTTLS", "ssl": "TLS", "insecure": "None"})
     port = forms.IntegerField(label="Port", min_value=1, max_value=65_535, required=False)
     user = text_field("Username", 200, required=False)
-    password = _secret(PasswordField("new-password", label="Password", required=False))
+    password = PasswordField("new-password", label="Password", required=False)
     sender = text_field("Sender", 200, required=False)
     recipients = text_field("Recipients", 1_000)
     skips_verification = forms.BooleanField(required=False)
@@ -148,7 +142,7 @@ class MattermostForm(ServiceForm):
 class PagerDutyForm(ServiceForm):
     title = "PagerDuty"
     note = "Add an Events API v2 integration to a service."
-    key = _secret(_matching_field("Integration key", r"\w+", "Enter only the key, not a URL."))
+    key = _matching_field("Integration key", r"\w+", "Enter only the key, not a URL.")
     region = choice_field("Region", {"us": "US", "eu": "EU"})
 
     def build_url(self) -> str:
@@ -161,7 +155,7 @@ class DingTalkForm(ServiceForm):
     note = "Add a custom bot to the group. Enter its signing secret, or give it the keyword Zooscope."
     _PATTERN = r"https://oapi\.dingtalk\.com/robot/send\?access_token=(?P<token>\w+)"
     url = _url_field(_PATTERN, "https://oapi.dingtalk.com/robot/send?access_token=…")
-    secret = _secret(_matching_field("Signing secret", r"\w+", "It has only letters and digits.", required=False))
+    secret = _matching_field("Signing secret", r"\w+", "It has only letters and digits.", required=False)
 
     def build_url(self) -> str:
         token, secret = _parse(self._PATTERN, self.cleaned_data["url"])["token"], self.cleaned_data["secret"]

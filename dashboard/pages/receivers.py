@@ -3,6 +3,7 @@
 URLs are secrets. They go to the launcher, and never into a response or the audit log.
 """
 
+import msgspec
 from django import forms
 from django.core.validators import RegexValidator
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect, JsonResponse
@@ -16,14 +17,18 @@ from dashboard.pages import connect
 from dashboard.pages.receiver_forms import MAX_URL_LENGTH, SERVICE_FORMS, choice_field
 from dashboard.pages.views import render_page, sign_in_required
 from zkbridge.common.alert_rules import RECEIVER_NAME_PATTERN
-from zkbridge.common.connections import AddReceiver, ReceiverChange, RemoveReceiver, SetHeartbeat
+from zkbridge.common.connections import AddReceiver, ReceiverChange, RemoveReceiver, SetHeartbeat, TryReceiver
 
 
 class HeartbeatForm(forms.Form):
     url = connect.text_field("Heartbeat URL", MAX_URL_LENGTH)
 
 
-class ReceiverForm(forms.Form):
+class ServiceChoiceForm(forms.Form):
+    service = choice_field("Service", {service: form.title for service, form in SERVICE_FORMS.items()})
+
+
+class ReceiverForm(ServiceChoiceForm):
     receiver = connect.text_field("Name", 60)
     receiver.validators.append(
         RegexValidator(rf"\A{RECEIVER_NAME_PATTERN.pattern}\Z", "Use only letters, digits, '.', '_' and '-'.")
@@ -31,7 +36,6 @@ class ReceiverForm(forms.Form):
     severity = choice_field(
         "Minimum severity", {"advice": "Advice", "warning": "Warning", "critical": "Critical"}, initial="warning"
     )
-    service = choice_field("Service", {service: form.title for service, form in SERVICE_FORMS.items()})
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
@@ -48,8 +52,10 @@ async def receivers_view(request: HttpRequest, user: SignedInUser, granted: Clus
         if not clusters.is_named_in_url(request):  # Another cluster can become the first one.
             return HttpResponseRedirect(location)
         if request.method == "POST":
-            if error_info := (await connect.perform(request, user, _parse_change(request, name))).error:
-                raise RequestError(error_info)
+            reply = await connect.perform(request, user, _parse_action(request, user, name))
+            connect.raise_for_error(reply)
+            if reply.delivery is not None:
+                return JsonResponse({"result": "ok", **msgspec.to_builtins(reply.delivery)})
             return JsonResponse({"location": location})
     except RequestError as error:
         return connect.respond_with_error(request, error)
@@ -63,17 +69,24 @@ async def receivers_view(request: HttpRequest, user: SignedInUser, granted: Clus
     return await render_page(request, "receivers.html", user, granted, context)
 
 
-def _parse_change(request: HttpRequest, name: str) -> ReceiverChange:
+def _parse_action(request: HttpRequest, user: SignedInUser, name: str) -> ReceiverChange | TryReceiver:
     action = request.POST.get("action")
     if RECEIVER_NAME_PATTERN.fullmatch(receiver := request.POST.get("remove", "")):
         return RemoveReceiver(name, receiver)
     if action == "add":
         fields = connect.read_form(ReceiverForm(request.POST))
-        service_form = SERVICE_FORMS[fields["service"]](request.POST)
-        connect.read_form(service_form)
-        return AddReceiver(name, fields["receiver"], fields["severity"], service_form.build_url())
+        return AddReceiver(name, fields["receiver"], fields["severity"], _build_url(request))
+    if action == "send-test":
+        return TryReceiver(name, _build_url(request), user.get_username())
     if action == "set-heartbeat":
         return SetHeartbeat(name, **connect.read_form(HeartbeatForm(request.POST)))
     if action == "remove-heartbeat":
         return SetHeartbeat(name, "")
     raise RequestError(make_error("bad-request", "The action is unknown.", "Reload the page."))
+
+
+def _build_url(request: HttpRequest) -> str:
+    service = connect.read_form(ServiceChoiceForm(request.POST))["service"]
+    form = SERVICE_FORMS[service](request.POST)
+    connect.read_form(form)
+    return form.build_url()

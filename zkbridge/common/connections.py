@@ -10,7 +10,8 @@ import hashlib
 from typing import Literal
 
 from zkbridge.common.clusters import Cluster
-from zkbridge.protocol.base import ErrorInfo, Message, Request
+from zkbridge.protocol.alerts import ReceiverTestResult
+from zkbridge.protocol.base import CommandError, ErrorInfo, Message, Request
 from zkbridge.protocol.problems import Severity
 
 # The launcher passes its Unix socket to the web process in this variable. Without it, the form is off.
@@ -21,6 +22,14 @@ FILE_VARIABLE = "_ZOOSCOPE_ORIGINAL_FILE"
 
 # A receiver with such a URL gets Slack's format. Any other HTTP URL is a webhook, and gets Zooscope's JSON.
 SLACK_WEBHOOK_PREFIX = "https://hooks.slack.com/"
+
+
+class FieldError(CommandError):
+    """The value of one of the form's fields is refused."""
+
+    def __init__(self, field: str, code: str, message: str, hint: str = "") -> None:
+        super().__init__(code, message, hint)
+        self.field = field
 
 
 class Connection(Request, frozen=True):
@@ -46,6 +55,8 @@ class ReceiverSummary(Message, frozen=True):
     name: str
     service: str
     severity: str
+    mail_server: str = ""
+    recipients: tuple[str, ...] = ()
 
 
 class Entry(Message, frozen=True):
@@ -118,6 +129,14 @@ class AddReceiver(Request, frozen=True, tag="receiver.add"):
     url: str
 
 
+class TryReceiver(Request, frozen=True, tag="receiver.test"):
+    """Send a test notification for the cluster ``name`` to a URL, which is not stored."""
+
+    name: str
+    url: str
+    actor: str
+
+
 class RemoveReceiver(Request, frozen=True, tag="receiver.remove"):
     name: str
     receiver: str
@@ -142,13 +161,13 @@ class ApplyChange(Request, frozen=True, tag="apply"):
     busy: list[str]
 
 
-ConnectionRequest = ListConnections | TryConnection | ApplyChange
+ConnectionRequest = ListConnections | TryConnection | TryReceiver | ApplyChange
 
 
 class Trial(Message, frozen=True):
-    """A connection test that opened a session."""
+    """A connection test that opened a session on each of ``servers``. Every other address has a warning."""
 
-    server: str
+    servers: list[str]
     warnings: list[ErrorInfo] = []
 
 
@@ -166,6 +185,7 @@ class ConnectionReply(Message, frozen=True):
         entries: What the file contains.
         clusters: What is running. It differs from the file after an edit by hand.
         notices: Sentences for the admin.
+        error_field: The field of the form that ``error`` is about, or ''.
     """
 
     entries: list[Entry]
@@ -174,3 +194,5 @@ class ConnectionReply(Message, frozen=True):
     trial: Trial | None = None
     question: Question | None = None
     error: ErrorInfo | None = None
+    error_field: str = ""
+    delivery: ReceiverTestResult | None = None

@@ -21,15 +21,18 @@ from zkbridge.common.connections import (
     ConnectionRequest,
     EditConnection,
     Entry,
+    FieldError,
     ListConnections,
     Question,
     Submission,
     Trial,
     TryConnection,
+    TryReceiver,
 )
 from zkbridge.launcher import readiness
 from zkbridge.launcher.connection_store import ConnectionStore
-from zkbridge.launcher.connection_trial import check_other_clusters, try_connection
+from zkbridge.launcher.connection_trial import check_other_clusters, try_connection, try_each_server
+from zkbridge.launcher.receiver_trial import try_receiver
 from zkbridge.launcher.serve import Serve
 from zkbridge.launcher.site import Address, BridgeSpec, Commands, write_config
 from zkbridge.launcher.supervisor import Supervisor
@@ -104,12 +107,16 @@ class Connect(Serve):
 
     async def _respond(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         request = await ipc.receive(reader, _decoder)
-        trial = question = error_info = None
+        trial = delivery = question = error_info = None
+        error_field = ""
         entries: list[Entry] = []
         notices: list[str] = []
         try:
             if isinstance(request, TryConnection):
                 trial = await self._try(request)
+            elif isinstance(request, TryReceiver):
+                titles = {cluster.name: cluster.title for cluster in self._store.clusters}
+                delivery = await try_receiver(request, titles.get(request.name, ""))
             else:
                 async with self._lock:
                     if isinstance(request, ListConnections):
@@ -120,10 +127,15 @@ class Connect(Serve):
             error_info = ErrorInfo("invalid-state", str(error), "Correct the configuration file, and try again.")
         except StorageError as error:
             error_info = ErrorInfo("failed", str(error), "Nothing was changed.")
+        except FieldError as error:
+            error_info, error_field = error.info, error.field
         except CommandError as error:
             error_info = error.info
         clusters = [spec.cluster for spec in self.bridges]
-        await ipc.send(writer, ConnectionReply(entries, clusters, notices, trial, question, error_info))
+        reply = ConnectionReply(
+            entries, clusters, notices, trial, question, error=error_info, error_field=error_field, delivery=delivery
+        )
+        await ipc.send(writer, reply)
 
     def _list_notices(self) -> list[str]:
         notices = self._store.list_notices()
@@ -133,8 +145,8 @@ class Connect(Serve):
 
     async def _try(self, submission: Submission) -> Trial:
         cluster, environ = self._store.prepare_trial(submission)
-        trial = await try_connection(cluster, environ, submission.connection.redacted)
-        return Trial(trial.server, [*trial.warnings, *check_other_clusters(cluster, self._list_others(submission))])
+        trial = await try_each_server(cluster, environ, submission.connection.redacted)
+        return Trial(trial.servers, [*trial.warnings, *check_other_clusters(cluster, self._list_others(submission))])
 
     def _list_others(self, submission: Submission) -> list[Cluster]:
         return [cluster for cluster in self._store.clusters if submission.is_new or cluster.name != submission.name]

@@ -35,13 +35,14 @@ from zkbridge.common.connections import (
     Connection,
     EditConnection,
     Entry,
+    FieldError,
     ReceiverChange,
     ReceiverSummary,
     RemoveConnection,
     RemoveReceiver,
     Submission,
 )
-from zkbridge.features.notifications.receivers import check_browser_url, describe_service
+from zkbridge.features.notifications.receivers import check_browser_url, describe_email, describe_service
 from zkbridge.model.connect_string import ConnectStringError, parse_connect_string
 from zkbridge.protocol.base import CommandError
 from zkbridge.zookeeper.secret_files import SettingError, read_secret_file
@@ -181,11 +182,13 @@ class ConnectionStore:
         name = change.name
         if isinstance(change, AddConnection):
             if name.lower() in map(str.lower, entries):  # A name is also a directory, and macOS ignores case.
-                raise CommandError("exists", f"Another cluster already has the URL /c/{name}/.", "Choose another name.")
+                raise FieldError(
+                    "title", "exists", f"Another cluster already has the URL /c/{name}/.", "Choose another name."
+                )
         elif name not in entries:
             raise CommandError("invalid-state", "This cluster has been removed.", "Reload the page.")
         elif isinstance(change, EditConnection) and change.etag != entries[name].connection.etag:
-            message = f"{entries[name].connection.title} was edited after you opened this page, so nothing was saved."
+            message = "This cluster has been edited since you opened this page, so nothing was saved."
             raise CommandError("invalid-state", message, "Reload the page, and make your changes again.")
 
     def _read(self) -> str:
@@ -294,10 +297,11 @@ def _describe(cluster: Cluster, table: Mapping[str, Any]) -> Entry:
 
 
 def _describe_receiver(name: str, receiver: Receiver) -> ReceiverSummary:
-    service = "Unknown"
-    with contextlib.suppress(SettingError):
-        service = describe_service(read_secret_file("", receiver.url_file).strip())
-    return ReceiverSummary(name, service, receiver.severity)
+    try:
+        url = read_secret_file("", receiver.url_file).strip()
+    except SettingError:
+        return ReceiverSummary(name, "Unknown", receiver.severity)
+    return ReceiverSummary(name, describe_service(url), receiver.severity, *describe_email(url))
 
 
 def _get_receiver_values(change: ReceiverChange, stored: Entry, add_secret: Callable[[str], str]) -> dict[str, Any]:
@@ -305,8 +309,8 @@ def _get_receiver_values(change: ReceiverChange, stored: Entry, add_secret: Call
     names = [receiver.name for receiver in stored.receivers]
     if isinstance(change, AddReceiver):
         if change.receiver in names:
-            raise CommandError(
-                "exists", f"Another receiver is already named {change.receiver}.", "Choose another name."
+            raise FieldError(
+                "receiver", "exists", f"Another receiver is already named {change.receiver}.", "Choose another name."
             )
         check_browser_url(change.url)
         return {"receivers": {change.receiver: {"url_file": add_secret(change.url), "severity": change.severity}}}
@@ -317,7 +321,7 @@ def _get_receiver_values(change: ReceiverChange, stored: Entry, add_secret: Call
     if stored.heartbeat == "file":
         raise CommandError("invalid-state", "The heartbeat URL is set in the configuration file.", "Change it there.")
     if change.url and not is_valid_url(change.url):
-        raise CommandError("bad-request", "The heartbeat URL must be a valid http:// or https:// URL.")
+        raise FieldError("url", "bad-request", "The heartbeat URL must be a valid http:// or https:// URL.")
     return {"heartbeat": {"url_file": add_secret(change.url)} if change.url else None}
 
 
@@ -327,7 +331,7 @@ def _get_new_values(submission: Submission, stored: Entry | None, add_secret: Ca
         # Parse the stored spelling too. If that were invalid, as for "[[zk]", Zooscope could not start again.
         hosts = parse_connect_string(parse_connect_string(submission.connection.zookeeper).normalized)
     except ConnectStringError as error:
-        raise CommandError("bad-request", error.info.message, error.info.hint) from None
+        raise FieldError("zookeeper", "bad-request", error.info.message, error.info.hint) from None
     new = replace(submission.connection, zookeeper=hosts.normalized)
     old = stored.connection if stored else Connection(new.name, "", "")
     values = {key: getattr(new, key) for key in _KEYS if getattr(new, key) != getattr(old, key)}
@@ -340,7 +344,7 @@ def _get_new_values(submission: Submission, stored: Entry | None, add_secret: Ca
         raise CommandError("bad-request", message, "Reload the page.")
     if new.scheme and not submission.password:
         hint = "The stored one is used only with the same connect string, authentication and username."
-        raise CommandError("bad-request", "Enter the password.", hint if old.scheme else "")
+        raise FieldError("password", "bad-request", "Enter the password.", hint if old.scheme else "")
     values |= {"digest_file": None, "sasl": None}
     if new.scheme == "digest":
         values["digest_file"] = add_secret(f"{new.user}:{submission.password}")

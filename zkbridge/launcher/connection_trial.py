@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import asyncio
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+from msgspec.structs import replace
 
 from zkbridge.common.clusters import Cluster
 from zkbridge.common.connections import Trial
 from zkbridge.model.connect_string import parse_connect_string
+from zkbridge.model.observations import format_address
 from zkbridge.model.znode import join, unpack
 from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.prefixes import is_covered
@@ -23,6 +27,9 @@ from zkbridge.zookeeper.tls import TlsContext
 
 TIMEOUT_SECONDS = 20.0
 
+# Each address gets a session at the same time.
+MAX_TESTED_SERVERS = 50
+
 # The top-level znodes are checked only if there are at most this many.
 MAX_CHECKED_ZNODES = 1_000
 
@@ -30,6 +37,34 @@ TLS_HINT = (
     "Use the plaintext port (clientPort), or save the cluster and add its tls table to the configuration file. "
     "See 'zooscope docs clusters'."
 )
+
+
+async def try_each_server(cluster: Cluster, environ: Mapping[str, str], redacted: Sequence[str]) -> Trial:
+    """Run `try_connection` for each address separately, because a session would skip a mistyped one.
+
+    Raises:
+        CommandError: No address works. The message has the diagnosis of each one.
+    """
+    hosts = parse_connect_string(cluster.zookeeper)
+    addresses = list(dict.fromkeys(format_address(*server) for server in hosts.servers))
+    if len(addresses) > MAX_TESTED_SERVERS:
+        raise CommandError("bad-request", f"At most {MAX_TESTED_SERVERS} servers can be tested.", "List fewer.")
+
+    async def try_address(address: str) -> Trial | ErrorInfo:
+        try:
+            return await try_connection(replace(cluster, zookeeper=address + hosts.chroot), environ, redacted)
+        except CommandError as error:
+            message = error.info.message
+            return replace(error.info, message=message if address in message else f"{address}: {message}")
+
+    results = dict(zip(addresses, await asyncio.gather(*map(try_address, addresses)), strict=True))
+    trials = {address: result for address, result in results.items() if isinstance(result, Trial)}
+    failures = [result for result in results.values() if isinstance(result, ErrorInfo)]
+    if not trials:
+        hints = dict.fromkeys(failure.hint for failure in failures)
+        raise CommandError(failures[0].code, "\n".join(failure.message for failure in failures), " ".join(hints))
+    warnings = {warning.message: warning for trial in trials.values() for warning in trial.warnings}
+    return Trial(list(trials), [*failures, *warnings.values()])
 
 
 async def try_connection(
@@ -49,7 +84,7 @@ async def try_connection(
             raise CommandError(error_info.code, error_info.message, TLS_HINT) if is_tls else to_final_error(error_info)
         try:
             warning = await _check_access(session, has_credentials=cluster.has_credentials)
-            return Trial(session.server, [*filter(None, [warning]), *await _check_paths(session, paths)])
+            return Trial([session.server], [*filter(None, [warning]), *await _check_paths(session, paths)])
         except (TimeoutError, ZooKeeperError):
             hint = "Check the servers and the network, and try again."
             raise CommandError("no-answer", "The servers did not answer the test's requests.", hint) from None

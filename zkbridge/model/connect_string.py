@@ -99,6 +99,11 @@ def parse_connect_string(connect: str) -> ConnectString:
 
 
 def _parse_address(part: str) -> tuple[str, int]:
+    if "?" in part:  # Dubbo writes zk1:2181?backup=zk2:2181. Its other parameters can be credentials.
+        raise ConnectStringError(
+            "A connect string has no parameters such as '?backup='. "
+            "Separate servers with commas, as in zk1:2181,zk2:2181."
+        )
     if ";" in part or any(char.isspace() for char in part):
         raise ConnectStringError(
             f"{part!r} has a ';' or a space. Separate servers with commas, as in zk1:2181,zk2:2181."

@@ -10,9 +10,9 @@ interface Problem {
 /** See `dashboard/pages/connect.py`. */
 type Reply =
   | { location: string }
-  | { problem: Problem }
+  | { problem: Problem; fields?: Record<string, string> }
   | { result: "ok"; error?: string; http_status?: number } // A test notification.
-  | { server: string; warnings?: Problem[] }
+  | { servers: string[]; warnings?: Problem[] }
   | { warnings: Problem[]; answers: string[] };
 
 /** Longer than the web process waits for the launcher, or for a test notification. */
@@ -38,7 +38,7 @@ export function enhanceConnectForm(form: HTMLFormElement): void {
   /** Shows the buttons that confirm a change. */
   function offer(answers: string[]): void {
     for (const button of form.querySelectorAll<HTMLButtonElement>(".connect-answers button"))
-      button.hidden = !answers.includes(button.value);
+      button.hidden = button.type === "reset" ? !answers.length : !answers.includes(button.value);
   }
 
   function setChanging(value: boolean): void {
@@ -51,6 +51,7 @@ export function enhanceConnectForm(form: HTMLFormElement): void {
     test?.abort();
     if (button.name === "action" && button.value === "test") test = request;
     else setChanging(true);
+    showFieldErrors(form, {});
     show("pending", button.dataset["progress"] ?? "");
     const reply = await (button.name === "notify"
       ? send("api/alerts/notify", JSON.stringify({ receiver: button.value }), request.signal)
@@ -60,36 +61,65 @@ export function enhanceConnectForm(form: HTMLFormElement): void {
     offer("answers" in reply ? reply.answers : []);
     if ("location" in reply) location.assign(reply.location);
     else if ("problem" in reply) {
-      const secrets = [...form.querySelectorAll<HTMLInputElement>("[data-secret]")].filter(({ value }) => value);
-      for (const secret of secrets) secret.value = "";
-      const labels = secrets.map((secret) => secret.closest("label")!.textContent.trim());
-      show("failed", describe(reply.problem) + (labels.length ? `\nEnter again: ${labels.join(", ")}.` : ""));
+      show("failed", describe(reply.problem));
+      showFieldErrors(form, reply.fields ?? {});
     } else if ("result" in reply) {
       const { error, http_status: status } = reply;
-      if (error) show("failed", `Test notification to ${button.value} failed. ${error}`);
-      else if (status) show("ok", `Test notification sent: ${button.value} answered HTTP ${status}.`);
-      else show("ok", `Test notification to ${button.value} delivered.`);
+      const isSaved = button.name === "notify";
+      const subject = isSaved ? `Test notification to ${button.value}` : "Test notification";
+      const outcome = status ? `sent: the webhook answered HTTP ${status}` : "delivered";
+      if (error) show("failed", `${subject} failed. ${error}`);
+      else show("ok", `${subject} ${outcome}.${isSaved ? "" : " The receiver is not saved yet."}`);
     } else {
       const warnings = (reply.warnings ?? []).map(describe);
-      const heading = "server" in reply ? `Connected to ${reply.server}.` : "Not saved yet.";
+      const heading = "servers" in reply ? `Connected to ${reply.servers.join(", ")}.` : "Not saved yet.";
       show(warnings.length ? "warning" : "ok", [heading, ...warnings].join("\n"));
     }
   }
 
-  showChosenService(form);
-  form.addEventListener("submit", (event) => {
-    event.preventDefault();
-    if (!isChanging) void submit(event.submitter as HTMLButtonElement);
-  });
-  form.closest("details")?.addEventListener("toggle", () => form.scrollIntoView());
-  // A result describes the values that were submitted.
-  form.addEventListener("input", () => {
+  function clear(): void {
     if (isChanging) return;
     test?.abort();
     delete output.dataset["state"];
     output.textContent = "";
     offer([]);
+  }
+
+  showChosenService(form);
+  form.addEventListener("submit", (event) => {
+    event.preventDefault();
+    if (isChanging) return;
+    const button = event.submitter as HTMLButtonElement;
+    const question = button.dataset["question"];
+    if (!question) return void submit(button);
+    offer([button.value]);
+    show("warning", question);
+    form.querySelector<HTMLElement>("[type=reset]")?.focus();
   });
+  form.closest("details")?.addEventListener("toggle", () => form.scrollIntoView());
+  // A result describes the values that were submitted.
+  form.addEventListener("input", ({ target }) => {
+    clearFieldError(target as Element);
+    clear();
+  });
+  form.addEventListener("reset", clear);
+}
+
+/** Replaces the errors below the fields, and focuses the first invalid one. `messages` is keyed by field name. */
+function showFieldErrors(form: HTMLFormElement, messages: Record<string, string>): void {
+  for (const field of form.querySelectorAll<HTMLInputElement>("label > [name]")) {
+    clearFieldError(field);
+    const message = messages[field.name];
+    if (!message) continue;
+    field.setAttribute("aria-invalid", "true");
+    field.after(Object.assign(document.createElement("span"), { className: "pages-error", textContent: message }));
+  }
+  form.querySelector<HTMLElement>("[aria-invalid]")?.focus();
+}
+
+function clearFieldError(field: Element): void {
+  field.removeAttribute("aria-invalid");
+  field.closest("label")?.querySelector(".pages-error")?.remove();
 }
 
 /** Keeps only the fields of the chosen service in the form, so that no others are validated or sent. */

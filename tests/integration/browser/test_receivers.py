@@ -55,8 +55,9 @@ def page(admin: Page) -> Iterator[Page]:
     admin.tab.goto(f"{admin.base_url}/c/prod/receivers")
     yield admin
     if admin.button("Remove mail").count():
+        admin.button("Remove mail").click()
         with admin.tab.expect_navigation():
-            admin.button("Remove mail").click()
+            admin.button("Remove receiver").click()
 
 
 def field(page: Page, label: str) -> Locator:
@@ -102,6 +103,7 @@ def test_certificate_of_another_host_is_accepted_only_on_request(
         page.tab.get_by_label("Skip the certificate check").set_checked(skips_check)
         result = add_and_test(page, "ok" if skips_check else "failed")
     assert (bool(server.mails), "another host" in result) == (skips_check, not skips_check)
+    assert ("Skip the certificate check" in result) != skips_check
 
 
 @pytest.mark.parametrize(
@@ -134,12 +136,15 @@ def test_failed_test_names_its_cause_and_is_not_retried(
     page.tab.goto(f"{page.base_url}/c/prod/receivers")
 
 
-def test_refused_form_keeps_all_but_the_secrets(page: Page) -> None:
+def test_refused_form_keeps_every_field(page: Page) -> None:
     typed = {"Name": "mail", "SMTP server": "smtp.example.com", "Username": "zk@example.com", "Recipients": "ops"}
     for label, value in (typed | {"Password": PASSWORD}).items():
         field(page, label).fill(value)
     page.button("Add receiver").click()
     expect(page.find("output[data-state=failed]")).to_contain_text("Recipients:")
+    invalid = page.find("label:has(.pages-error) [name=recipients]")
+    expect(invalid).to_be_focused()
+    invalid.fill("ops")  # Editing the field removes its error.
 
     service = page.tab.get_by_role("combobox", name="Service")
     service.select_option("Microsoft Teams")
@@ -149,7 +154,7 @@ def test_refused_form_keeps_all_but_the_secrets(page: Page) -> None:
     )
     page.button("Add receiver").click()
     expect(page.find("output[data-state=failed]")).to_contain_text("parameter")
-    expect(field(page, "Webhook URL")).to_be_empty()
+    expect(field(page, "Webhook URL")).not_to_be_empty()
 
     service.select_option("Email")
-    assert {label: field(page, label).input_value() for label in (*typed, "Password")} == typed | {"Password": ""}
+    assert {label: field(page, label).input_value() for label in (*typed, "Password")} == typed | {"Password": PASSWORD}

@@ -244,12 +244,17 @@ def test_receivers_change_without_a_restart_and_their_urls_stay_secret(
     for hostile in (f"slack://A/B/{PASSWORD}?template=/etc/passwd", f"json://{PASSWORD}", f"http://a\n{PASSWORD}"):
         for service in ("slack", "webhook"):
             assert change(service, action="add", receiver="hostile", severity="warning", url=hostile) == "bad-request"
+            assert change(service, action="send-test", url=hostile) == "bad-request"
+    assert change(action="send-test", url=url) == "ok"
+    assert [len(receiver.find("test", state)) for state in ("firing", "resolved")] == [1, 1]
+    assert admin.post("/api/alerts/notify", {"receiver": "first", "url": receiver.url})[0] == 400
     assert change(action="add", receiver=url, severity=url, url=url) == "bad-request"
     assert change(action="set-heartbeat", url=f"file:///{PASSWORD}") == "bad-request"
     assert change(action="add", receiver="first", severity="critical", url=url) == "exists"
     closed_url = f"http://127.0.0.1:1/hooks/{PASSWORD}"
     assert change("mattermost", action="add", receiver="pager", severity="critical", url=closed_url) == "ok"
     assert "refused the connection" in admin.post("/api/alerts/notify", {"receiver": "pager"})[1]["error"]
+    assert admin.get("/api/audit?action=alerts.notify")["entries"][0]["result"] == "failed"
     assert change(action="set-heartbeat", url=url) == "ok"
     assert receiver.heartbeat.wait(TIMEOUT_SECONDS)
     assert change(action="add", receiver="second", severity="advice", url=url) == "ok"

@@ -144,6 +144,9 @@ def describe_smtp_error(step: SmtpStep, error: Exception) -> Failure:
         failure = describe_connection_error(error)
         if failure == TIMED_OUT:  # A server that expects TLS at once waits for the client, which waits for a greeting.
             return Failure("The mail server did not answer in time. Check the port, the encryption and any firewall.")
+        if isinstance(error, ssl.SSLCertVerificationError):
+            option = "For an internal relay, you can choose 'Skip the certificate check', or verify=no in a URL."
+            failure = failure._replace(error=f"{failure.error} {option}")
         return failure if step == "sendmail" else failure._replace(outcome=Outcome.UNSENT)
     return Failure(message, Outcome.UNSENT)
 

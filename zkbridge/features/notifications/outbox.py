@@ -26,7 +26,7 @@ from zkbridge.features.notifications.messages import (
     build_resolution,
     describe_end,
 )
-from zkbridge.features.notifications.receivers import Receiver, Result, record_attempt
+from zkbridge.features.notifications.receivers import Receiver, Result, may_have_arrived, record_attempt
 from zkbridge.model.clock_steps import shift_fields
 from zkbridge.protocol.alerts import Delivery
 from zkbridge.protocol.base import Ms
@@ -203,7 +203,7 @@ class Outbox:
     async def send_test(self, notification: Notification, now_ms: Ms) -> Result:
         """Try once to deliver a test notification. If it may have arrived, its resolution follows like any other."""
         result = await self._send(notification, now_ms)
-        if _get_outcome(result) in (None, Outcome.PARTIAL, Outcome.UNKNOWN):
+        if may_have_arrived(result):
             resolution = build_resolution(notification, "The test has ended", now_ms)
             self.alerts[notification.problem] = Alert(notification, {}, "this", resolution)
             self._wake.set()

@@ -10,6 +10,7 @@ import functools
 import json
 import logging
 import os
+import re
 import ssl
 import subprocess
 import sys
@@ -18,7 +19,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import NamedTuple, Protocol
-from urllib.parse import urlsplit
+from urllib.parse import unquote, urlsplit
 
 import aiohttp
 from msgspec.structs import replace
@@ -63,6 +64,12 @@ BROWSER_SERVICES = {
     "mailto": _EMAIL,
     "mailtos": _EMAIL,
 }
+
+# An email URL exactly as the browser's form writes it. In a handwritten one, a password with an unescaped "/" or "@"
+# could be mistaken for the server or a recipient.
+_FORM_EMAIL_URL = re.compile(
+    r"mailtos?://(?:[\w%.~:-]+@)?(?P<server>(?P<host>[\w.-]+):\d+)/(?P<recipients>[\w%./-]+)\?smtp=(?P=host)&[^@]*"
+)
 
 _BYPASSED_PROXY_NOTE = (
     "The request bypassed the proxy, because webhooks and the heartbeat cannot use an https:// proxy."
@@ -223,6 +230,22 @@ def describe_service(url: str) -> str:
     if service := BROWSER_SERVICES.get(scheme):
         return service.title
     return "Webhook" if scheme in ("http", "https") else "Other"
+
+
+def describe_email(url: str) -> tuple[str, tuple[str, ...]]:
+    """Return the ``host:port`` and the recipients of an email receiver from the browser. For others, both are empty."""
+    if match := _FORM_EMAIL_URL.fullmatch(url):
+        return match["server"], tuple(map(unquote, match["recipients"].split("/")))
+    return "", ()
+
+
+def ignore_netrc() -> None:
+    """Keep aiohttp and requests from sending the passwords in ~/.netrc to a URL that was entered in the browser."""
+    os.environ["NETRC"] = os.devnull
+
+
+def may_have_arrived(result: Result) -> bool:
+    return not isinstance(result, Failure) or result.outcome in (Outcome.PARTIAL, Outcome.UNKNOWN)
 
 
 def _get_scheme(url: str) -> str:

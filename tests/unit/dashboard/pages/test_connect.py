@@ -37,7 +37,8 @@ async def test_operator_who_manages_users_cannot_use_the_form(database: None, hu
     operator = await create_and_sign_in(hub, "bob", "operator")
     await grant(await sync_to_async(users.get_user)("bob"), "users.manage", "/", "", "a test")
     assert (await operator.browser.get("/connect")).status_code == 403
-    assert problem(await submit(operator, "/receivers", action="remove-heartbeat")) == "not-permitted"
+    for action in ("add", "send-test", "remove-heartbeat"):
+        assert problem(await submit(operator, "/receivers", action=action)) == "not-permitted"
     for action in ("test", "save", "remove"):
         assert problem(await submit(operator, "/connect?cluster=a", action=action, zookeeper="zk")) == "not-permitted"
 
@@ -53,6 +54,7 @@ async def test_copy_counts_as_running_on_both_clusters(database: None) -> None:
     [
         ("redacted", "/a, /b"),
         ("redacted", "a"),
+        ("redacted", "/config/*/password"),
         ("redacted", '/aredacted = ["/a", "/b"]'),
         ("redacted", 'redacted = ["/a "]'),
         ("user", ""),

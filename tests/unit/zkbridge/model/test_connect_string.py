@@ -43,6 +43,8 @@ def test_parse_accepts_valid_connect_string(text: str, hosts: ConnectString) -> 
         ("/x", "names no server"),
         ("[::1", "is not a valid address"),
         ("[::1]2181", "is not a valid address"),
+        ("zk1:2181?backup=zk2:2181", "Separate servers with commas"),
+        ("zk1?backup=zk2,zk3", "Separate servers with commas"),
         ("a:1 b:1", "Separate servers with commas"),
     ],
 )
