@@ -146,6 +146,8 @@ class AlertRules(Message, frozen=True):
     receivers: list[str]
     """The receiver names that can be used in a rule's ``to`` field."""
     kinds: dict[str, RuleForm]
+    routed_receivers: dict[str, dict[str, list[str]]]
+    """The receivers of a rule without ``to``, by its name and then its severity. The key '' is for all other names."""
 
 
 class EvaluateRule(Request, frozen=True):

@@ -34,7 +34,7 @@ from zkbridge.protocol.alerts import (
     UpdateRule,
 )
 from zkbridge.protocol.base import CommandError, ErrorInfo, Message, Ms, Request
-from zkbridge.protocol.problems import Problem, Severity
+from zkbridge.protocol.problems import SEVERITIES, Problem, Severity
 from zkbridge.protocol.topics import Topic
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.services import Services
@@ -193,7 +193,15 @@ class NotificationsFeature:
                 name: RuleForm(kind.label, kind.description, kind.fields, "for" in kind.shared_keys)
                 for name, kind in KINDS.items()
             },
+            routed_receivers=self._list_routed_receivers(),
         )
+
+    def _list_routed_receivers(self) -> dict[str, dict[str, list[str]]]:
+        rules = {name: msgspec.structs.replace(rule, to=()) for name, rule in self._monitor.rules.items()}
+        return {
+            name: {severity: [*self._config.route(name, severity, rules.get(name))] for severity in SEVERITIES}
+            for name in ("", *rules)
+        }
 
     async def _create_rule(self, request: CreateRule) -> SavedRule:
         self._parse_rule(request.name, request.rule)

@@ -1,12 +1,15 @@
+import { Task } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import type { AlertRules, RuleField, RuleForm, RuleTestResult } from "../../api/endpoints";
+import { clusterUrl } from "../../api/urls";
 import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";
 import type { AlertRule } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
 import { FormController, note } from "../../ui/form";
 import { checkbox, type Choice, radioGroup, selectField, textField } from "../../ui/form_fields";
+import { TopicController } from "../../ui/topic_controller";
 import "./rules.css";
 
 /** A rule as written in the configuration. The API validates it, and describes the other keys of each kind. */
@@ -68,6 +71,14 @@ export class RuleDialog extends Dialog {
   @state() private isTesting = false;
   private isEdited = false;
 
+  private readonly alerts = new TopicController(this, () => "alerts" as const, { live: true });
+  /** Reads the receivers again when the user adds one in another tab. */
+  private readonly reloaded = new Task(this, {
+    args: () => [Object.keys(this.alerts.value?.receivers ?? {}).length] as const,
+    task: async ([count]) =>
+      count > this.ruleSet.receivers.length ? this.services.api.request("GET", "/api/alerts") : null,
+  });
+
   private readonly form = new FormController(this, {
     describe: () => this.heading,
     isValid: () => this.isValid,
@@ -89,6 +100,11 @@ export class RuleDialog extends Dialog {
 
   override get isDirty(): boolean {
     return this.isEdited;
+  }
+
+  private get routing(): Pick<AlertRules, "receivers" | "routed_receivers"> {
+    const outcome = this.reloaded.value;
+    return outcome?.ok ? outcome.value : this.ruleSet;
   }
 
   private get heading(): string {
@@ -205,6 +221,7 @@ export class RuleDialog extends Dialog {
       ? this.renderFields(this.kindForm)
       : note("unknown", "This release does not know the rule’s kind or settings, so it can only delete the rule.");
     const content = html`<h2 id="dialog-title">${escapeInvisible(this.heading)}</h2>
+      <div class="rules-reach">${this.kindForm ? this.renderReach() : nothing}</div>
       ${fields} ${this.renderActions()} ${this.testResult ? renderTestResult(this.testResult) : nothing}`;
     return this.form.render(content, { label: "Save rule" });
   }
@@ -248,12 +265,12 @@ export class RuleDialog extends Dialog {
     return textField({ label, hint, placeholder, type, value: this.getFieldText(field), onInput });
   }
 
-  /** Renders the choice of receivers to notify, if there is more than one. */
+  /** Renders the choice of receivers to notify. */
   private renderReceivers(): unknown {
     // The saved rule can name a receiver that has been removed since.
     const saved = this.saved?.to ?? [];
-    const receivers = [...new Set([...this.ruleSet.receivers, ...saved])];
-    if (receivers.length < 2 && !saved.length) return nothing;
+    const receivers = [...new Set([...this.routing.receivers, ...saved])];
+    if (!receivers.length) return nothing;
     const selected = this.draft.to ?? [];
     const noDescription = "";
     const checkboxes = receivers.map((receiver) =>
@@ -268,6 +285,28 @@ export class RuleDialog extends Dialog {
         ${selected.length ? nothing : "If you select none, the notification routes choose the receivers."}
       </p>
     </fieldset>`;
+  }
+
+  /** Returns the receivers that the rule would notify. The routes apply unless it names a receiver that exists. */
+  private listReachedReceivers(): string[] {
+    const { receivers, routed_receivers: routed } = this.routing;
+    const { to = [], severity = "warning" } = this.draft;
+    const chosen = to.filter((receiver) => receivers.includes(receiver));
+    return chosen.length ? chosen : (routed[this.name.trim()]?.[severity] ?? routed[""]?.[severity] ?? []);
+  }
+
+  private renderReach(): TemplateResult {
+    const reached = this.listReachedReceivers();
+    if (reached.length) return note("plain", html`This rule notifies <b>${escapeInvisible(reached.join(", "))}</b>.`);
+    const cause = this.routing.receivers.length
+      ? "No receiver gets this rule at this severity. Select one below."
+      : "This cluster has no receivers, so the problem would appear only in Zooscope.";
+    // A new tab keeps what has been entered here.
+    const remedy =
+      this.view.role === "admin"
+        ? html`<a class="link" href=${clusterUrl("/receivers")} target="_blank">Add a receiver</a>`
+        : "An admin can add a receiver under Settings.";
+    return note("unknown", html`<b>Nobody would be alerted.</b> ${cause} ${remedy}`);
   }
 
   private renderActions(): TemplateResult {
@@ -287,7 +326,7 @@ export class RuleDialog extends Dialog {
     const sendButton = renderTestButton("Send test notification", { sendsNotification: true });
     return html`<div class="rules-actions">
       ${renderTestButton("Evaluate now", { sendsNotification: false })}
-      ${this.ruleSet.receivers.length ? sendButton : nothing} ${this.originalName === null ? nothing : deleteButton}
+      ${this.routing.receivers.length ? sendButton : nothing} ${this.originalName === null ? nothing : deleteButton}
     </div>`;
   }
 }

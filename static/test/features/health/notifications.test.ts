@@ -32,7 +32,13 @@ function mountRules(): Promise<Fixture> {
   server.handlers.push(({ pathname }) =>
     pathname === "/api/alerts/test"
       ? TEST_NOTIFICATION_RESULT
-      : { rules: RULES, receivers: ["ops"], versions: { lag: "v1", down: "v2" }, kinds: KINDS },
+      : {
+          rules: RULES,
+          receivers: ["ops"],
+          versions: { lag: "v1", down: "v2" },
+          kinds: KINDS,
+          routed_receivers: { "": { warning: ["ops"] } },
+        },
   );
   server.handlers.unshift(({ pathname }) => (pathname === "/api/alerts/notify" ? { error: "timed out" } : undefined));
   return mountWithHealth(html`<zs-notifications></zs-notifications>`, HEALTH_SAMPLES.healthy, { server });
