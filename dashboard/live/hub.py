@@ -24,8 +24,9 @@ from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import ErrorInfo, Message, Ms
 from zkbridge.protocol.calls import PARTICIPANT_HEARTBEAT, TOPIC_PERMISSIONS, Command, ParamsT, ResultT
 from zkbridge.protocol.classroom import ParticipantHeartbeat
-from zkbridge.protocol.frames import ClusterCondition, ClusterTitle, Delta, ErrorFrame, Heartbeat, Hello, Snapshot
+from zkbridge.protocol.frames import ClusterTitle, Delta, ErrorFrame, Heartbeat, Hello, Snapshot
 from zkbridge.protocol.patch import Json, apply_patch
+from zkbridge.protocol.problems import HealthStatus
 from zkbridge.protocol.topics import InvalidTopicError, parse_topic
 
 
@@ -33,7 +34,7 @@ class MonitoredHub(Protocol):
     """The part of a hub that `ClusterBoard` uses."""
 
     def start(self) -> None: ...
-    def get_condition(self) -> ClusterCondition: ...
+    def get_health(self) -> HealthStatus: ...
 
 
 class ClusterBoard:
@@ -56,12 +57,12 @@ class ClusterBoard:
         titles = [title for title in self._titles if title.name in visible]
         return titles if len(titles) > 1 else []
 
-    def get_states(self, visible: Collection[str]) -> dict[str, ClusterCondition]:
-        """Return the status of the visible clusters, and start their hubs if necessary."""
+    def get_health(self, visible: Collection[str]) -> dict[str, HealthStatus]:
+        """Return the health of the visible clusters, and start their hubs if necessary."""
         hubs = {title.name: self._hubs[title.name] for title in self.get_titles(visible)}
         for hub in hubs.values():
             hub.start()
-        return {name: hub.get_condition() for name, hub in hubs.items()}
+        return {name: hub.get_health() for name, hub in hubs.items()}
 
 
 class CachedTopic:
@@ -250,18 +251,14 @@ class Hub:
                 return {}
             await asyncio.sleep(POLL_INTERVAL_SECONDS)
 
-    def get_condition(self) -> ClusterCondition:
-        """Summarize the status of the cluster and its bridge."""
-        if self._bridge.state == "down" and self._bridge.is_state_known:
-            return "down"
-        if self._bridge.state == "unresponsive":
-            return "stale"
+    def get_health(self) -> HealthStatus:
+        """Return the cluster's health. A last known value does not count."""
         topic = self._cache.get(STATUS_TOPIC)
         value = topic.value if topic is not None else None
-        if not isinstance(value, dict) or not self._bridge.is_state_known:
-            return "connecting"
-        state: ClusterCondition = value["state"]
-        return "critical" if state in ("live", "on-demand") and value.get("health") == "critical" else state
+        if self._bridge.state != "up" or not isinstance(value, dict):
+            return "unknown"
+        health: HealthStatus = value.get("health", "unknown")
+        return health
 
     # Browsers
 
@@ -519,7 +516,7 @@ class Hub:
             self._bridge.state,
             self._bridge_state_since_ms,
             viewers=len(self._browsers) + self._remote_browser_count,
-            states=self._board.get_states(visible),
+            health=self._board.get_health(visible),
             command="" if self._bridge_hello.run else f"{CLI_COMMAND} bridge --cluster {self._name}",
             bridges_down=bridges_down if role == "admin" else [],
         )

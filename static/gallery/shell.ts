@@ -60,7 +60,7 @@ let view: ViewState = {
     name,
     title: name,
     label: "",
-    state: "LIVE",
+    health: "healthy",
     isCurrent: index === 0,
   })),
 };

@@ -15,6 +15,7 @@ from typing import Annotated, Any, Literal
 import msgspec
 
 from zkbridge.protocol.base import ErrorInfo, Message, Ms, Request
+from zkbridge.protocol.problems import HealthStatus
 
 # Increment this when an older client would misinterpret a frame.
 PROTOCOL_VERSION = 1
@@ -37,12 +38,10 @@ ClusterCondition = Literal[
     "on-demand",
     "data-directory",
     "down",
-    "critical",
 ]
 """The overall state of a cluster.
 
-This is usually the state in the cluster's ``status`` topic. It is ``down`` if the cluster's bridge is down. A live
-cluster that has a critical problem is ``critical``.
+This is usually the state in the cluster's ``status`` topic. It is ``down`` if the cluster's bridge is down.
 """
 
 
@@ -180,12 +179,8 @@ class Heartbeat(Message, frozen=True, tag_field="type", tag="heartbeat"):
     """
     viewers: int = 0
     """The number of browser connections to this cluster. A bridge excludes the connections of the receiving hub."""
-    states: dict[str, ClusterCondition] = {}
-    """The state of each cluster by name, if there are several.
-
-    It is the ``state`` of its `Status`, ``down`` if its bridge is down, or ``critical`` instead of ``live`` if it has a
-    critical problem that is not silenced.
-    """
+    health: dict[str, HealthStatus] = {}
+    """The health of each cluster by name, if there are several. It is ``unknown`` unless its bridge responds."""
     command: str = ""
     """The shell command that starts a bridge. A hub includes it until a bridge has responded for the first time."""
     bridges_down: list[str] = []

@@ -5,7 +5,7 @@
 import { type SVGTemplateResult, svg, type TemplateResult, html, nothing } from "lit";
 import { formatAge, formatDate, formatTimeOfDay } from "../format/times";
 import { isPlayingScenario } from "../live/overview";
-import type { ClusterSummary, ConnectionStatus, ViewState } from "../live/view";
+import type { ConnectionStatus, ViewState } from "../live/view";
 import { formatExactTime, formatReturnLabel } from "../playback/point_in_time";
 import { icon } from "../ui/icons";
 import "./connection_indicator.css";
@@ -43,7 +43,7 @@ export function secondsUntilRetry(retryAt: number, now: number): number {
   return Math.max(1, Math.ceil((retryAt - now) / 1000));
 }
 
-const INDICATOR_STYLES: Record<ClusterSummary["state"], IndicatorStyle> = {
+const INDICATOR_STYLES: Record<ConnectionStatus["state"], IndicatorStyle> = {
   LIVE: "live",
   CONNECTING: "wait",
   STALE: "stale",
@@ -52,7 +52,6 @@ const INDICATOR_STYLES: Record<ClusterSummary["state"], IndicatorStyle> = {
   "ON DEMAND": "live",
   "DATA DIRECTORY": "read-only",
   "NO QUORUM": "no-quorum",
-  CRITICAL: "no-quorum",
   "BRIDGE DOWN": "gone",
   OFFLINE: "gone",
 };
@@ -66,7 +65,7 @@ const STATE_ICONS: Record<IndicatorStyle, SVGTemplateResult> = {
   "no-quorum": svg`<path d="M6 1L11.5 11H.5Z" fill="currentColor"></path>`,
   gone: svg`<path d="M2 2L10 10M10 2L2 10" stroke="currentColor" stroke-width="2.4" stroke-linecap="round"></path>`,
 };
-export const renderStateIcon = (state: ClusterSummary["state"]): TemplateResult =>
+const renderStateIcon = (state: ConnectionStatus["state"]): TemplateResult =>
   html`<svg class="status-icon" viewBox="0 0 12 12" aria-hidden="true">${STATE_ICONS[INDICATOR_STYLES[state]]}</svg>`;
 
 /** Renders the connection state and the Freeze button in the top bar, or the displayed time during time travel. */

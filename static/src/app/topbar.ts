@@ -3,6 +3,7 @@ import { html, nothing, svg, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { csrfToken } from "../api/csrf";
 import { basePath, clusterUrl, hasConnectForm, otherClusterUrl } from "../api/urls";
+import { renderStatusLabel } from "../features/health";
 import "../features/jobs";
 import { escapeInvisible } from "../format/names";
 import { ROOT } from "../format/paths";
@@ -14,7 +15,7 @@ import { AppComponent } from "../ui/app_component";
 import { ClockController } from "../ui/clock";
 import { icon } from "../ui/icons";
 import { onPlainClick } from "../ui/links";
-import { getConnectionClockIntervalMs, renderConnectionIndicator, renderStateIcon } from "./connection_indicator";
+import { getConnectionClockIntervalMs, renderConnectionIndicator } from "./connection_indicator";
 import { renderTopBarLinks } from "./page_links";
 import { getPage } from "./pages";
 import "./account.css";
@@ -161,27 +162,22 @@ function renderAccountLinks(view: ViewState): TemplateResult {
     </form>`;
 }
 
-/** Renders the cluster's name. With several clusters, the name opens a list of all clusters and their states. */
+/** Renders the cluster's name. With several clusters, the name opens a list of all clusters and their health. */
 export function renderClusterSwitcher(view: ViewState): TemplateResult | typeof nothing {
-  const title = view.clusters.find(({ isCurrent }) => isCurrent)?.title ?? view.status?.cluster;
+  const current = view.clusters.find(({ isCurrent }) => isCurrent);
+  const title = current?.title ?? view.status?.cluster;
   if (!title) return nothing;
   const heading = renderClusterHeading(view, title);
   const tooltip = getTooltip(view);
   const hasOthers = view.clusters.length > 1;
   if (!hasOthers && !canManageClusters(view))
     return html`<span class="cluster" data-tooltip=${tooltip}>${heading}</span>`;
-  const others = view.clusters.filter(({ isCurrent }) => !isCurrent);
-  const otherStateIcons = others.map(({ state }) => renderStateIcon(state));
-  const unhealthy = others.filter(({ state }) => state !== "LIVE");
+  const health = current?.health ?? "unknown";
   // Switching to another cluster keeps the current page. A global page covers all clusters, so it is not kept.
   const targetPage = getPage(view.page).isGlobal ? "overview" : view.page;
   return html`<details class="clusters" @keydown=${closeOnEscape} @focusout=${closeOnFocusOut}>
     <summary class="cluster" data-tooltip=${tooltip}>
-      ${heading}<span class="other-clusters" aria-hidden="true">${otherStateIcons}</span>
-      <span class="visually-hidden" ?hidden=${!hasOthers}
-        >Other clusters:
-        ${unhealthy.length ? unhealthy.map(({ title, state }) => `${title} ${state}`).join(", ") : "all LIVE"}</span
-      >
+      <span class="health-label" data-health=${health} role="img" aria-label="Health: ${health}"></span>${heading}
       ${icon("i-down")}
     </summary>
     <nav aria-label="Clusters">
@@ -212,11 +208,9 @@ function formatChroot({ status }: ViewState): string {
 }
 
 function renderClusterLink(cluster: ClusterSummary, page: ViewState["page"]): TemplateResult {
-  const { name, title, label, state, isCurrent } = cluster;
+  const { name, title, label, health, isCurrent } = cluster;
   return html`<a href=${otherClusterUrl(name, getPage(page).path)} aria-current=${isCurrent ? "true" : nothing}>
-    <b>${title}</b>${renderLabel(label)}<span class="cluster-state" data-connection=${state}
-      >${renderStateIcon(state)}${state}</span
-    >
+    <b>${title}</b>${renderLabel(label)}<span class="cluster-state">${renderStatusLabel(health)}</span>
   </a>`;
 }
 

@@ -1,6 +1,6 @@
 import { withGroupSummary } from "../features/summary";
 import { type ActionTarget, currentTargets } from "../features/znodes";
-import { STATE_LABELS, statusFromTopic } from "../live/cluster_status";
+import { statusFromTopic } from "../live/cluster_status";
 import type { ConnectionMonitor } from "../live/connection_monitor";
 import type { Diagram, Heartbeat, Hello, Timeline } from "../live/protocol";
 import type { ClusterSummary, Command, ViewState, ZnodeActionId } from "../live/view";
@@ -11,8 +11,6 @@ import type { Services } from "../ui/services";
 import type { LabController } from "./lab";
 import { lab as labModule } from "./lab_loader";
 import type { Navigation } from "./navigation";
-
-const CLUSTER_STATE_LABELS = { ...STATE_LABELS, critical: "CRITICAL" } as const;
 
 /** The parts of `App` that contribute to the view state. */
 interface AppState {
@@ -91,7 +89,7 @@ export function buildViewState(app: AppState, { services, recording, role, label
     height: innerHeight,
 
     // The installation.
-    clusters: listClusters(hello, heartbeat),
+    clusters: listClusters(hello, liveStatus.state === "OFFLINE" ? null : heartbeat),
     label,
     viewers: heartbeat?.viewers ?? 0,
     unreachableBridges: isLive ? (heartbeat?.bridges_down ?? []) : [],
@@ -119,13 +117,13 @@ function getAvailableZnodeActions(services: Services, navigation: Navigation): Z
   return paths.length ? services.znodeActions.available(paths).map(({ id }) => id) : [];
 }
 
-/** Lists all clusters with their states. The list is empty if there is only one cluster. */
+/** Lists all clusters with their health. The list is empty if there is only one cluster. */
 export function listClusters(hello: Hello | null, heartbeat: Heartbeat | null): ClusterSummary[] {
   return (hello?.clusters ?? []).map(({ name, title, label }) => ({
     name,
     title,
     label: label ?? "",
-    state: CLUSTER_STATE_LABELS[heartbeat?.states?.[name] ?? "connecting"],
+    health: heartbeat?.health?.[name] ?? "unknown",
     isCurrent: name === hello?.name,
   }));
 }

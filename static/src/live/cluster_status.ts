@@ -21,7 +21,7 @@ export function statusFromTopic(status: Status | null): ConnectionStatus {
 }
 
 /** The UI label for each cluster state. */
-export const STATE_LABELS = {
+const STATE_LABELS = {
   connecting: "CONNECTING",
   live: "LIVE",
   "catching-up": "CATCHING UP",

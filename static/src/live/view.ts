@@ -148,8 +148,7 @@ export interface ClusterSummary {
   title: string;
   /** A tag next to the title, such as "production", or "". */
   label: string;
-  /** "CRITICAL" replaces "LIVE" while a health check reports a critical problem in the cluster. */
-  state: ConnectionStatus["state"] | "CRITICAL";
+  health: NonNullable<Status["health"]>;
   isCurrent: boolean;
 }
 

@@ -21,8 +21,8 @@ const hello: Hello = {
     { name: "old", title: "Old" },
   ],
 };
-/** A periodic frame with the state of each cluster. "old" has no state yet, so it counts as connecting. */
-const heartbeat: Heartbeat = { type: "heartbeat", at: 0, states: { prod: "live", "test-1": "no-quorum" } };
+/** A periodic frame with the health of each cluster. That of "old" is not known yet. */
+const heartbeat: Heartbeat = { type: "heartbeat", at: 0, health: { prod: "warning", "test-1": "critical" } };
 
 /** Renders the switcher. The "twelve" sample only fills in the rest of the view. */
 const renderSwitcher = (clusters = listClusters(hello, heartbeat), page: "overview" | "znodes" = "overview") => {
@@ -34,12 +34,12 @@ const renderSwitcher = (clusters = listClusters(hello, heartbeat), page: "overvi
 
 describe("the cluster switcher", () => {
   it("combines the clusters in the hello frame with their states in the heartbeat frame", () => {
-    expect(listClusters(hello, heartbeat).map(({ name, state, isCurrent }) => [name, state, isCurrent])).toEqual([
-      ["prod", "LIVE", true],
-      ["test-1", "NO QUORUM", false],
-      ["old", "CONNECTING", false],
+    expect(listClusters(hello, heartbeat).map(({ name, health, isCurrent }) => [name, health, isCurrent])).toEqual([
+      ["prod", "warning", true],
+      ["test-1", "critical", false],
+      ["old", "unknown", false],
     ]);
-    expect(listClusters(hello, null).every(({ state }) => state === "CONNECTING")).toBe(true);
+    expect(listClusters(hello, null).every(({ health }) => health === "unknown")).toBe(true);
     expect(listClusters({ ...hello, clusters: [] }, heartbeat)).toEqual([]);
   });
 
@@ -61,14 +61,12 @@ describe("the cluster switcher", () => {
     ]);
     expect(links.map((link) => link.getAttribute("aria-current"))).toEqual(["true", null, null, null]);
     // The title is escaped, so its tags appear as text. The state follows in a separate element.
-    expect(links[1]?.textContent?.replace(/\s+/g, " ").trim()).toBe("<b>Test</b>NO QUORUM");
+    expect(links[1]?.textContent?.replace(/\s+/g, " ").trim()).toBe("<b>Test</b>Critical");
   });
 
-  it("summarizes the states of the two other clusters, as icons and for screen readers", () => {
-    expect(renderSwitcher().querySelectorAll(".other-clusters .status-icon")).toHaveLength(2);
-    expect(renderSwitcher().querySelector(".visually-hidden")?.textContent?.replace(/\s+/g, " ").trim()).toBe(
-      "Other clusters: <b>Test</b> NO QUORUM, Old CONNECTING",
-    );
+  it("shows only the current cluster's health beside its name", () => {
+    const shapes = [...renderSwitcher().querySelectorAll<HTMLElement>("summary [data-health]")];
+    expect(shapes.map(({ dataset }) => dataset["health"])).toEqual(["warning"]);
   });
 });
 

@@ -113,21 +113,24 @@ async def test_clusters_and_their_secrets_are_isolated(serve: Command) -> None:
     assert await asyncio.to_thread(viewer.get, "/c/nobody/") == 404
     live = await viewer.wait_for_frame("prod", lambda frame: frame.get("data", {}).get("state") == "live")
     assert live["data"]["cluster"] == "Production"
-    heartbeat = await viewer.wait_for_frame("gone", lambda frame: frame.get("states", {}).get("prod") == "live")
-    assert heartbeat["states"].keys() == {"prod", "spare", "gone"}
-    assert heartbeat["states"]["gone"] == "connecting"
+    heartbeat = await viewer.wait_for_frame("gone", lambda frame: frame.get("health", {}).get("prod") == "healthy")
+    assert heartbeat["health"].keys() == {"prod", "spare", "gone"}
+    assert heartbeat["health"]["gone"] != "healthy"
 
     # The failure of one bridge must not affect the others.
     pid = running["bridge-gone"]
     os.kill(pid, signal.SIGSTOP)
-    heartbeat = await viewer.wait_for_frame("prod", lambda frame: frame.get("states", {}).get("gone") == "stale")
-    assert heartbeat["states"]["prod"] == "live"
+    await viewer.wait_for_frame("gone", lambda frame: frame.get("bridge", "up") != "up")
+    heartbeat = await viewer.wait_for_frame("prod", lambda frame: frame.get("health", {}).get("gone") == "unknown")
+    assert heartbeat["health"]["prod"] == "healthy"
     assert heartbeat.get("bridge", "up") == "up"
     os.kill(pid, signal.SIGKILL)
     wait_for("the bridge is restarted", lambda: serve.running().get("bridge-gone", pid) != pid)
     after = serve.running()
     assert {name for name in running if running[name] != after[name]} == {"bridge-gone"}
-    await viewer.wait_for_frame("prod", lambda frame: frame.get("states", {}).get("gone") == "connecting")
+    await viewer.wait_for_frame(
+        "gone", lambda frame: frame["type"] == "heartbeat" and frame.get("bridge", "up") == "up"
+    )
 
     for source, text in collect_visible_text(serve, viewer).items():
         assert FILE_SECRET not in text, source

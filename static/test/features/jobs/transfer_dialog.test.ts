@@ -62,7 +62,7 @@ it("offers only permitted clusters as targets, and allows a copy to the same pat
     name,
     title: name.toUpperCase(),
     label: "",
-    state: "LIVE" as const,
+    health: "healthy" as const,
     isCurrent: name === "prod",
   }));
   await page.setView({ clusters });

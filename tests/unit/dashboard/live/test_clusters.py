@@ -64,13 +64,13 @@ async def site(socket_path: Path) -> AsyncIterator[TwoClusters]:
         await bridge.stop()
 
 
-def get_states(browser: FakeBrowser) -> dict[str, str]:
-    """Return the cluster states in the latest heartbeat."""
+def get_health(browser: FakeBrowser) -> dict[str, str]:
+    """Return the health of the clusters in the latest heartbeat."""
     heartbeats = browser.get_frames("heartbeat")
-    return heartbeats[-1].get("states", {}) if heartbeats else {}
+    return heartbeats[-1].get("health", {}) if heartbeats else {}
 
 
-async def test_browser_receives_states_of_all_clusters(site: TwoClusters) -> None:
+async def test_browser_receives_health_of_all_clusters(site: TwoClusters) -> None:
     first_bridge, second_bridge = site.bridges
     browser = FakeBrowser()
     site.hubs[0].join(browser.connection)
@@ -83,13 +83,13 @@ async def test_browser_receives_states_of_all_clusters(site: TwoClusters) -> Non
     await wait_until(
         "each bridge has one subscription", lambda: first_bridge.subscribed == second_bridge.subscribed == ["status"]
     )
-    assert set(get_states(browser).values()) <= {"connecting"}
-    await first_bridge.send(Snapshot("status", 1, 1, {"state": "live"}))
-    await second_bridge.send(Snapshot("status", 1, 1, {"state": "no-quorum"}))
-    await wait_until("both states are reported", lambda: get_states(browser) == {"one": "live", "two": "no-quorum"})
+    assert set(get_health(browser).values()) <= {"unknown"}
+    await first_bridge.send(Snapshot("status", 1, 1, {"state": "live", "health": "warning"}))
+    await second_bridge.send(Snapshot("status", 1, 1, {"state": "no-quorum", "health": "critical"}))
+    await wait_until("both states are reported", lambda: get_health(browser) == {"one": "warning", "two": "critical"})
     await first_bridge.send(Snapshot("status", 1, 2, {"state": "live", "health": "critical"}))
     await second_bridge.stop()
-    await wait_until("both problems are reported", lambda: get_states(browser) == {"one": "critical", "two": "down"})
+    await wait_until("both problems are reported", lambda: get_health(browser) == {"one": "critical", "two": "unknown"})
     assert browser.get_frames("heartbeat")[-1].get("bridge", "up") == "up"
     site.hubs[0].leave(browser.connection)
 
@@ -101,8 +101,8 @@ async def test_status_topic_stays_subscribed_without_browsers(site: TwoClusters)
     await wait_until("the bridge has one subscription", lambda: site.bridges[0].subscribed == ["status"])
     site.hubs[0].unsubscribe(browser.connection, "status")
     site.hubs[0].tick(time.monotonic() + TOPIC_GRACE_SECONDS + 1)
-    await site.bridges[0].send(Snapshot("status", 1, 1, {"state": "live"}))
-    await wait_until("the state is still reported", lambda: get_states(browser).get("one") == "live")
+    await site.bridges[0].send(Snapshot("status", 1, 1, {"state": "live", "health": "warning"}))
+    await wait_until("the state is still reported", lambda: get_health(browser).get("one") == "warning")
     assert not site.bridges[0].unsubscribed
     site.hubs[0].leave(browser.connection)
 
@@ -112,7 +112,7 @@ async def test_cluster_switcher_data_is_omitted_if_there_is_only_one_cluster(hub
     hub.join(browser.connection)
     await wait_until("a heartbeat arrives", lambda: browser.get_frames("heartbeat"))
     assert "clusters" not in browser.get_frames("hello")[0]
-    assert "states" not in browser.get_frames("heartbeat")[-1]
+    assert "health" not in browser.get_frames("heartbeat")[-1]
     assert bridge.subscribed == []
     hub.leave(browser.connection)
 
@@ -157,7 +157,7 @@ async def test_cluster_requires_view_permission(site: TwoClusters) -> None:
     accepted = LiveSocket(site.hubs[0], cookie, path="/c/two/live", app=site.app)
     assert (await accepted.connect())[0]
     assert "clusters" not in await accepted.receive_frame("hello")
-    assert "states" not in await accepted.receive_frame("heartbeat")
+    assert "health" not in await accepted.receive_frame("heartbeat")
     await accepted.disconnect()
 
 
