@@ -18,7 +18,7 @@ from django.utils import timezone
 
 from dashboard.accounts.access_links import USERNAMES, Role, get_link_user
 from dashboard.accounts.models import ApiToken
-from dashboard.accounts.permissions import WRITE_GRANT, WRITE_GRANT_PERMISSIONS, SignedInUser
+from dashboard.accounts.permissions import PRESETS, SignedInUser
 from dashboard.audit import audit_log
 from dashboard.audit.audit_log import Actor
 from dashboard.core import lab, state_dir
@@ -57,7 +57,7 @@ def create(
     """Create a token for ``user``.
 
     Args:
-        scopes: Permissions, or `WRITE_GRANT`, which stands for the same ones as in a grant.
+        scopes: Permissions, or `PRESETS`, which stand for the same ones as in a grant.
         days: The lifetime, or None for the default.
         link_id: The login link that the user signed in with, if any.
 
@@ -68,7 +68,7 @@ def create(
         TokenCreationError: The name, the lifetime or a scope is not allowed, or the user can have no more tokens.
     """
     name = name.strip()
-    expanded = (name for scope in scopes for name in (WRITE_GRANT_PERMISSIONS if scope == WRITE_GRANT else (scope,)))
+    expanded = (name for scope in scopes for name in PRESETS.get(scope, (scope,)))
     unique_scopes = list(dict.fromkeys(expanded))
     max_days = get_max_lifetime_days(user)
     days = min(DEFAULT_LIFETIME_DAYS, max_days) if days is None else days

@@ -92,10 +92,12 @@ DATA_DIRECTORY_PERMISSIONS = frozenset(
 # Permissions that can be limited to a subtree. All others apply to a whole cluster.
 PATH_SCOPED_PERMISSIONS = TREE_WRITE_PERMISSIONS | {"subtree.export"}
 
-# A grant with this name stands for the permissions below. Copies, moves and imports are left out, because they can
-# replace the ACLs of existing znodes.
-WRITE_GRANT = "write"
-WRITE_GRANT_PERMISSIONS = ("znode.create", "znode.set", "znode.delete", "subtree.delete")
+# In a grant or as a token's scope, each of these names stands for several permissions. "write" leaves out copies, moves
+# and imports, because they can replace the ACLs of existing znodes.
+PRESETS = {
+    "write": ("znode.create", "znode.set", "znode.delete", "subtree.delete"),
+    "manage": tuple(name for name in PERMISSIONS if name in PATH_SCOPED_PERMISSIONS),
+}
 
 
 @dataclass(frozen=True)
@@ -567,11 +569,9 @@ def load_group_grants(group: Group) -> GrantSet:
 
 
 def expand_grants(grants: Iterable[tuple[str, str, str]]) -> tuple[tuple[str, str, str], ...]:
-    """Return sorted, unique (permission, prefix, cluster) tuples, with `WRITE_GRANT` replaced by its permissions."""
+    """Return sorted, unique (permission, prefix, cluster) tuples, with `PRESETS` replaced by their permissions."""
     expanded = {
-        (permission, prefix, cluster)
-        for name, prefix, cluster in grants
-        for permission in (WRITE_GRANT_PERMISSIONS if name == WRITE_GRANT else (name,))
+        (permission, prefix, cluster) for name, prefix, cluster in grants for permission in PRESETS.get(name, (name,))
     }
     return tuple(sorted(expanded))
 

@@ -18,7 +18,7 @@ from django.db import transaction
 
 from dashboard.accounts import access_links, api_tokens
 from dashboard.accounts.models import Grant, SsoAccount, SsoGroupMembership
-from dashboard.accounts.permissions import ADMINS, OPERATORS, PATH_SCOPED_PERMISSIONS, WRITE_GRANT
+from dashboard.accounts.permissions import ADMINS, OPERATORS, PATH_SCOPED_PERMISSIONS, PRESETS
 from dashboard.accounts.viewers import VIEWER_NAME_PATTERN, VIEWERS
 from dashboard.audit import audit_log
 from dashboard.audit.audit_log import Actor
@@ -142,10 +142,10 @@ def grant(grantee: User | Group, permission: str, prefix: str, cluster: str, act
     Raises:
         UserChangeError: The permission is unknown or cannot be limited to a path, or the path is invalid.
     """
-    available = (WRITE_GRANT, *lab.list_offered(), VIEW)
+    available = (*PRESETS, *lab.list_offered(), VIEW)
     if permission not in available:
         raise UserChangeError(f"Unknown permission {permission!r}. Available permissions: {', '.join(available)}.")
-    if prefix != "/" and permission not in {WRITE_GRANT, *PATH_SCOPED_PERMISSIONS}:
+    if prefix != "/" and permission not in {*PRESETS, *PATH_SCOPED_PERMISSIONS}:
         raise UserChangeError(f"{permission} applies to a whole cluster and cannot be limited to a path.")
     try:
         check_path(prefix)

@@ -40,7 +40,7 @@ class CreatedToken(Token):
 
 # This lists the valid scopes in the OpenAPI document, but does not enforce them. `dashboard.accounts.api_tokens`
 # validates the scopes instead, because its error message is clearer than msgspec's.
-Scope = Annotated[str, Meta(extra_json_schema={"enum": [*lab.list_offered(), permissions.WRITE_GRANT]})]
+Scope = Annotated[str, Meta(extra_json_schema={"enum": [*lab.list_offered(), *permissions.PRESETS]})]
 
 
 class TokenRequest(Request, frozen=True):

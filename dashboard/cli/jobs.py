@@ -32,6 +32,7 @@ from dashboard.cli.output import (
     localize_times,
     note,
     warn_if_stale,
+    warn_if_user_cannot_restore,
     write_json,
     write_result,
 )
@@ -375,6 +376,8 @@ def apply_job(job_id: str, file: BinaryIO | None) -> None:
                 entry["password"] = click.prompt(escape(f"Password of {entry['user']}"), hide_input=True, err=True)
         return run(api, plan["endpoint"].removeprefix("/api/jobs"), request, file)
 
+    if dry_run["kind"] == "subtree.delete":
+        warn_if_user_cannot_restore(api, dry_run["path"])
     target = Znode(plan["parameters"].get("cluster") or api.cluster, dry_run["path"])
     _review(api, dry_run, target, ReportDiffs(api, dry_run, file), apply)
 
@@ -470,6 +473,8 @@ def cp(
     if isinstance(destination, Znode):
         destination = destination.resolve()
         announce_cluster(destination.cluster)
+        if delete:
+            warn_if_user_cannot_restore(Api(destination.cluster), destination.path)
     live_rules = rules | {"existing": rules["existing"] or "overwrite", "parents": True, "delete_extra": delete or None}
     match source, destination:
         case Znode(), ExportFile(name) if not (delete or options.get_flags().dry_run):

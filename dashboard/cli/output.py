@@ -20,6 +20,7 @@ from dashboard.cli.reporting import escape
 from zkbridge.common.abbreviation import escape_invisible
 from zkbridge.common.cluster_names import format_choices
 from zkbridge.model.text import format_count
+from zkbridge.protocol.prefixes import covers
 
 # A longer cell is printed in full, but does not widen its column.
 MAX_COLUMN_CHARS = 100
@@ -190,6 +191,13 @@ def announce_cluster(cluster: str) -> None:
     elif len(api.titles) > 1:
         choices = format_choices(api.titles)
         raise click.UsageError(f"Name the cluster to change, with --cluster or CLUSTER:/PATH: {choices}.")
+
+
+def warn_if_user_cannot_restore(api: Api, path: str) -> None:
+    """Warn before a deletion at ``path`` if the token lacks the permissions of a restore."""
+    granted = {grant["permission"] for grant in api.get("/me")["grants"] if covers(grant["prefix"], path)}
+    if not granted >= {"subtree.export", "subtree.import"}:
+        note("Warning: You cannot undo this deletion yourself. To restore, you and your token need 'manage' there.")
 
 
 def approve(target: Znode, plan: Json, *summary: str) -> bool:

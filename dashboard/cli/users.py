@@ -129,7 +129,11 @@ def _role(username: str, role: str) -> None:
 @_action("zooscope users grant bob write --path /app")
 @_grant_options
 def _grant(username: str, permission: str, group: bool, path: str, cluster: str) -> None:
-    """Grant a permission, such as audit.read, or 'write' to create, edit and delete znodes."""
+    """Grant a permission, such as audit.read, or a set of them.
+
+    'write' creates, edits and deletes znodes. 'manage' also restores, moves, copies, imports and exports them, changes
+    their ACLs, and reveals the password digests in those. A path limits changes, not reading.
+    """
     from dashboard.accounts import users
 
     grantee = users.get_group(username) if group else users.get_user(username)
@@ -154,7 +158,7 @@ def _revoke(username: str, permission: str, group: bool, path: str, cluster: str
 @_action("zooscope users token ann --name backup --scope subtree.export")
 @_username
 @click.option("--name", default="created with the CLI", help="Label shown in the list of tokens.")
-@click.option("--scope", multiple=True, metavar="PERMISSION", help="Permission of the token, or 'write'. Repeatable.")
+@click.option("--scope", multiple=True, metavar="PERMISSION", help="A permission, 'write' or 'manage'. Repeatable.")
 @click.option("--days", type=int, help="Days until it expires, instead of 30, or 1 for a login link's account.")
 def _token(username: str, name: str, scope: tuple[str, ...], days: int | None) -> None:
     """Create an API token and print it. Without --scope, it is read-only."""

@@ -30,6 +30,7 @@ from dashboard.cli.output import (
     is_json,
     note,
     warn_if_stale,
+    warn_if_user_cannot_restore,
     write,
     write_json,
     write_result,
@@ -476,6 +477,7 @@ def rm(znode: Znode, version: int | None, recursive: bool, include_changes: bool
     announce_cluster(znode.cluster)
     api = Api(znode.cluster)
     path = znode.path
+    warn_if_user_cannot_restore(api, path)
     if is_filtered:
         jobs.review_and_run(
             api, "/delete-filtered", {"path": path, "confirm": path, "recursive": recursive, **filters}, znode

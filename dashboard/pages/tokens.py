@@ -1,17 +1,19 @@
 """/tokens: create and revoke the current user's API tokens."""
 
+from collections.abc import Sequence
 from typing import Any
 
 from asgiref.sync import sync_to_async
 from django import forms
+from django.conf import settings
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect, QueryDict
 from django.urls import reverse
 from django.views.decorators.http import require_http_methods, require_POST
 
-from dashboard.accounts import api_tokens
+from dashboard.accounts import api_tokens, permissions
 from dashboard.accounts.access_links import LINK_SESSION_KEY
 from dashboard.accounts.permissions import ClusterPermissions, SignedInUser
-from dashboard.core import lab
+from dashboard.core import clusters, lab
 from dashboard.pages.views import render_page, sign_in_required
 from zkbridge.protocol.calls import VIEW
 
@@ -25,6 +27,8 @@ PERMISSION_GROUPS = (
     ("Lab", ("node.", "server.", "link.", "lab.", "scenario.", "workload.")),
     ("Other", ("metrics.", "audit.", "history.", "alerts.", "users.", "cluster.")),
 )
+
+PRESET_LABELS = {"write": "Write", "manage": "Manage znodes"}
 
 
 class TokenForm(forms.Form):
@@ -41,6 +45,7 @@ class TokenForm(forms.Form):
     days = forms.IntegerField(
         error_messages=dict.fromkeys(("required", "invalid"), "The token lifetime must be a whole number of days.")
     )
+    access = forms.ChoiceField(choices={"read": "Read", **PRESET_LABELS, "": "Custom"}, initial="read", required=False)
     scope = forms.MultipleChoiceField(
         choices=lambda: {name: name for name in (*lab.list_offered(), VIEW)}, required=False
     )
@@ -49,6 +54,21 @@ class TokenForm(forms.Form):
         max_days = api_tokens.get_max_lifetime_days(user)
         super().__init__(data, initial={"days": min(api_tokens.DEFAULT_LIFETIME_DAYS, max_days)})
         self.fields["days"].widget.attrs.update(min=1, max=max_days)
+
+    def get_scopes(self) -> list[str]:
+        """Return the chosen scopes. The browser sends the checkboxes of Custom even while they are folded away."""
+        if access := self.cleaned_data["access"]:
+            return list(permissions.PRESETS.get(access, ()))
+        return list(self.cleaned_data["scope"])
+
+
+def format_scopes(scopes: Sequence[str]) -> str:
+    """Describe a token's scopes in the terms of the form."""
+    offered = lab.list_offered(scopes)
+    if set(offered) == set(lab.list_offered()):
+        return "All of the user’s permissions"
+    presets = (PRESET_LABELS[name] for name, names in permissions.PRESETS.items() if set(names) == set(offered))
+    return next(presets, ", ".join(offered) or "Read")
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
@@ -64,7 +84,7 @@ async def tokens_view(
         link_id = await request.session.aget(LINK_SESSION_KEY)
         try:
             token, secret = await sync_to_async(api_tokens.create)(
-                user, fields["name"], fields["scope"], fields["days"], user.get_username(), link_id
+                user, fields["name"], form.get_scopes(), fields["days"], user.get_username(), link_id
             )
         except api_tokens.TokenCreationError as error:
             form.add_error(None, str(error))
@@ -92,12 +112,20 @@ async def _render_page(
     status: int = 200,
 ) -> HttpResponse:
     rows = [
-        {"token": token, "scopes": lab.list_offered(token.scopes), "state": api_tokens.get_state(token)}
+        {"token": token, "scopes": format_scopes(token.scopes), "state": api_tokens.get_state(token)}
         for token in await sync_to_async(api_tokens.list_tokens)(user)
     ]
+    titles = await permissions.get_visible_titles(user)
+    current = clusters.get_cluster(request)
+    # A token covers all clusters, so the form also offers the permissions that apply only to another one.
+    others = [permissions.copy_for_cluster(user, cluster) for cluster in settings.CLUSTERS if cluster != current]
+    all_permissions = [cluster_permissions, *[await permissions.get_permissions(other) for other in others]]
+    example_name = current.name if current.name in titles else next(iter(titles), "")
     page_context = {
+        "example_root": clusters.get_url_prefix(example_name) if example_name else settings.PREFIX,
+        "example_title": titles.get(example_name),
         "rows": rows,
-        "permission_groups": _group_permissions(cluster_permissions),
+        "permission_groups": _group_permissions(all_permissions),
         "can_have_tokens": api_tokens.can_have_tokens(user),
         "origin": f"{request.scheme}://{request.get_host()}",
         **context,
@@ -105,17 +133,17 @@ async def _render_page(
     return await render_page(request, "tokens.html", user, cluster_permissions, page_context, status)
 
 
-def _group_permissions(cluster_permissions: ClusterPermissions) -> list[tuple[str, list[tuple[str, str]]]]:
+def _group_permissions(all_permissions: Sequence[ClusterPermissions]) -> list[tuple[str, list[tuple[str, str]]]]:
     """Group the user's permissions as (heading, [(permission, paths where it applies)])."""
+    grants = sorted({grant for each in all_permissions for grant in each.grants})
+    paths = {name: [path for granted, path in grants if granted == name] for name in lab.list_offered()}
     groups = []
     for heading, name_prefixes in PERMISSION_GROUPS:
-        names = [name for name in cluster_permissions.names if name.startswith(name_prefixes)]
+        names = [name for name in paths if paths[name] and name.startswith(name_prefixes)]
         if names:
-            groups.append((heading, [(name, _format_scope(cluster_permissions, name)) for name in names]))
+            groups.append((heading, [(name, _format_paths(paths[name])) for name in names]))
     return groups
 
 
-def _format_scope(cluster_permissions: ClusterPermissions, name: str) -> str:
-    if name in cluster_permissions.cluster_wide:
-        return ""
-    return f"under {', '.join(cluster_permissions.path_prefixes[name])}"
+def _format_paths(paths: Sequence[str]) -> str:
+    return "" if "/" in paths else f"under {', '.join(paths)}"

@@ -13,14 +13,14 @@ from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.urls import reverse
 from django.views.decorators.http import require_http_methods
 
-from dashboard.accounts import administration
+from dashboard.accounts import administration, permissions
 from dashboard.accounts.administration import MANAGE_USERS, LastAdministratorError, UserAdministration
 from dashboard.accounts.forms import PasswordField
 from dashboard.accounts.permissions import ClusterPermissions, SignedInUser
 from dashboard.accounts.users import ROLES, UserChangeError
 from dashboard.core import errors, lab
 from dashboard.core.errors import RequestError
-from dashboard.pages.tokens import PERMISSION_GROUPS
+from dashboard.pages.tokens import PERMISSION_GROUPS, PRESET_LABELS, format_scopes
 from dashboard.pages.views import render_page, sign_in_required
 from zkbridge.protocol.calls import VIEW
 
@@ -39,6 +39,7 @@ class UserActionForm(forms.Form):
     role = forms.CharField(required=False)
     password = PasswordField("new-password", required=False)
     permission = forms.CharField(required=False)
+    custom_permission = forms.CharField(required=False)  # It applies if `permission` is empty.
     # This field doesn't override `Form.prefix`, because Django removes declared fields from the class attributes.
     prefix = forms.CharField(required=False, strip=False)  # type: ignore[assignment]
     cluster = forms.CharField(required=False)
@@ -47,7 +48,10 @@ class UserActionForm(forms.Form):
 
     def get_parameters(self) -> dict[str, Any]:
         """Return the action's parameters. Empty fields are treated as omitted."""
-        return {name: value for name, value in self.cleaned_data.items() if value and name not in ("action", "force")}
+        values = dict(self.cleaned_data)
+        custom_permission = values.pop("custom_permission")
+        values["permission"] = values["permission"] or custom_permission
+        return {name: value for name, value in values.items() if value and name not in ("action", "force")}
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
@@ -64,6 +68,8 @@ async def users_view(request: HttpRequest, user: SignedInUser, cluster_permissio
     if not form.is_valid():
         return await _render_page(request, admin, user, cluster_permissions, {"form": form}, 400)
     action = form.cleaned_data["action"]
+    if (action, form.cleaned_data["role"]) == ("role", "admin") and not form.cleaned_data["force"]:
+        return await _render_page(request, admin, user, cluster_permissions, {"form": form, "confirms_admin": True})
     try:
         await sync_to_async(admin.perform)(action, form.get_parameters(), form.cleaned_data["force"])
     except LastAdministratorError as error:
@@ -92,13 +98,13 @@ async def _render_page(
         return errors.error_response(request, "not-found")
     if selected and not is_group:
         directory["tokens"] = [token for token in directory["tokens"] if token["user"] == name]
+    _add_labels(directory, await permissions.get_visible_titles(user))
     page_context = {
         "selected": selected,
         "is_group": is_group,
-        "all_scopes": lab.list_offered(),
+        "chosen_permission": request.POST.get("permission") if request.POST.get("action") == "grant" else "write",
         "roles": list(ROLES),
         "permission_groups": _group_grantable_permissions(admin),
-        "clusters": [cluster.name for cluster in settings.CLUSTERS if admin.can_view_cluster(cluster.name)],
         "sso_provider": settings.OIDC_NAME or ("your identity provider" if settings.REMOTE_USER else ""),
         "sso_roles": settings.ROLES.items(),
         **directory,
@@ -106,6 +112,17 @@ async def _render_page(
     }
     template = "user.html" if selected else "users.html"
     return await render_page(request, template, user, cluster_permissions, page_context, status)
+
+
+def _add_labels(directory: dict[str, Any], titles: dict[str, str]) -> None:
+    """Add the words that people read to the result of `UserAdministration.get_directory`."""
+    grants = [grant for owner in (*directory["users"], *directory["groups"]) for grant in owner["grants"]]
+    for grant in grants:
+        grant["label"] = PRESET_LABELS.get(grant["permission"], grant["permission"])
+    for item in (*grants, *directory["links"]):
+        item["cluster_title"] = titles.get(item["cluster"], item["cluster"])
+    for token in directory["tokens"]:
+        token["access"] = format_scopes(token["scopes"])
 
 
 def _group_grantable_permissions(admin: UserAdministration) -> list[tuple[str, list[str]]]:

@@ -150,6 +150,7 @@ async def get_page_context(
         "assets": assets,
         "title": cluster.title if cluster_permissions.can_view else "",
         "has_clusters": bool(settings.CLUSTERS),
+        "visible_clusters": list((await permissions.get_visible_titles(user)).items()),
         "has_connect_form": bool(settings.CONNECT_SOCKET),
         "has_config_file": bool(settings.CONFIG_FILE),
         "has_lab": settings.HAS_LAB,

@@ -44,6 +44,11 @@ export class PathPermissions {
     return !this.protectedPrefixes.some((prefix) => isInSubtree(root, prefix));
   }
 
+  /** A restore reads the old data like an export, and writes it like an import. */
+  allowsRestore(root: string): boolean {
+    return this.allows("subtree.export", root) && this.allowsInSubtree("subtree.import", root);
+  }
+
   /** Returns the protected paths that prevent an import. It skips /zookeeper, so its subtree may contain that path. */
   listImportObstacles(root: string): string[] {
     return this.protectedPrefixes.filter(

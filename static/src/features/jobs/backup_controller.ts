@@ -69,12 +69,20 @@ export class BackupController implements ReactiveController {
   }
 
   render(): TemplateResult {
-    const { view } = this.host;
-    const warning = isOnDemand(view)
-      ? "Deleted znodes cannot be restored, because on-demand mode records no history."
-      : view.status?.is_recording_stopped &&
-        "The history is not being recorded, so this deletion may not be restorable.";
+    const warning = this.getUndoWarning();
     return html`${warning ? note("unknown", warning) : nothing}${this.renderExport()}`;
+  }
+
+  /** Says why the user could not undo the deletion, or returns "". */
+  private getUndoWarning(): string {
+    const { view, services } = this.host;
+    if (isOnDemand(view)) return "Deleted znodes cannot be restored, because on-demand mode records no history.";
+    const canRestore = this.getPaths().every((path) => services.permissions.paths.allowsRestore(path));
+    const warnings = [
+      !canRestore && "You cannot undo this deletion yourself. Restoring needs the “Manage znodes” permission.",
+      view.status?.is_recording_stopped && "The history is not being recorded, so this deletion may not be restorable.",
+    ];
+    return warnings.filter(Boolean).join(" ");
   }
 
   renderExport(): TemplateResult | typeof nothing {

@@ -179,9 +179,7 @@ const ACTIONS: readonly ZnodeAction[] = [
     effect: "changes",
     key: "",
     supportsMultiple: false,
-    // A restore reads the old data like an export, and writes it like an import.
-    isPermitted: (permissions, path) =>
-      permissions.allows("subtree.export", path) && permissions.allowsInSubtree("subtree.import", path),
+    isPermitted: (permissions, path) => permissions.allowsRestore(path),
     getDisabledReason: rejectUnreadable,
     describe: () => "To an earlier time, with a preview first.",
   },

@@ -37,7 +37,7 @@ def create_token(user: Any, *scopes: str, name: str = "backup", days: int = 30) 
 
 def test_token_page_lists_each_permission_under_exactly_one_heading() -> None:
     cluster_permissions = ClusterPermissions(frozenset(lab.list_offered()))
-    assert sorted(name for _, names in _group_permissions(cluster_permissions) for name, _ in names) == sorted(
+    assert sorted(name for _, names in _group_permissions([cluster_permissions]) for name, _ in names) == sorted(
         lab.list_offered()
     )
 

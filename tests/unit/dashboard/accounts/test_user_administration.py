@@ -131,7 +131,7 @@ async def test_superuser_is_an_admin_until_given_another_role(hub: FakeHub, ann:
 async def test_grant_defaults_to_the_only_cluster_if_others_can_be_added(ann: SignedInUser, settings: Any) -> None:
     settings.CONNECT_SOCKET = "connect.sock"
     page = await ann.browser.get("/users?user=ann")
-    assert f"<option selected>{settings.CLUSTERS[0].name}</option>" in page.content.decode()
+    assert f'<option value="{settings.CLUSTERS[0].name}" selected>' in page.content.decode()
 
 
 async def test_write_access_to_a_path_is_one_grant(hub: FakeHub, ann: SignedInUser) -> None:
