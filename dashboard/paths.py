@@ -1,5 +1,6 @@
 """Where Zooscope is installed, and where it stores its data. This module does not import Django."""
 
+import functools
 import sys
 from collections.abc import Mapping
 from pathlib import Path
@@ -29,6 +30,7 @@ def get_selected_state_dir(environ: Mapping[str, str]) -> Path | None:
     return Path(selected) if selected and Path(selected) != get_home(environ) else None
 
 
+@functools.cache
 def get_version() -> str:
     """Return the installed version, or "unknown" in a clone where only the dependencies are installed."""
     from importlib import metadata  # Imported late, because it would slow down every command.

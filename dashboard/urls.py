@@ -46,6 +46,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("invite/<str:token>", access_links.invite_link_view, name="invite"),
     path("invite", access_links.paste_link_view, name="paste"),
     path("login", login.login_view, name="login"),
+    path("settings", views.settings_view, name="settings"),
     path("audit", audit.audit_view, name="audit"),
     path("connect", connect.connect_view, name="connect"),
     path("receivers", receivers.receivers_view, name="receivers"),

@@ -223,6 +223,14 @@ class UserAdministration:
             raise UserChangeError(f"{name} {reason}, so you cannot set up access to this account.")
 
 
+def is_full_admin(user: AnyUser) -> bool:
+    """Return whether the user has all permissions of the admin role, and not only ``users.manage``."""
+    own = permissions.load_user_grants(user)
+    return all(
+        own.covers(*grant) for grant in permissions.load_group_grants(users.get_group(permissions.ADMINS)).grants
+    )
+
+
 def has_administrator() -> bool:
     """Return whether any user who can sign in has ``users.manage``."""
     is_administrator = (

@@ -588,7 +588,10 @@ def _check_writable(cluster: Cluster, name: str) -> None:
         raise RequestError(make_error("not-permitted", "A data directory has no servers and cannot be changed."))
     if name in WRITE_PERMISSIONS and not cluster.allow_changes:
         if settings.CONNECT_SOCKET:
-            hint = "An admin can allow changes under Manage clusters."
+            hint = "An admin can select 'Allow changes' for it under Settings."
+            raise RequestError(make_error("not-permitted", "The cluster is read-only.", hint))
+        if settings.CONFIG_FILE:
+            hint = "An admin can set allow_changes = true in its configuration."
             raise RequestError(make_error("not-permitted", "The cluster is read-only.", hint))
         raise RequestError(
             make_error(

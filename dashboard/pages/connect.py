@@ -18,7 +18,7 @@ from django.db import transaction
 from django.http import HttpRequest, HttpResponse, JsonResponse, QueryDict
 from django.views.decorators.http import require_http_methods
 
-from dashboard.accounts import access_links, permissions, users
+from dashboard.accounts import access_links, administration, permissions, users
 from dashboard.accounts.forms import PasswordField
 from dashboard.accounts.models import Grant
 from dashboard.accounts.permissions import ClusterPermissions, SignedInUser
@@ -146,7 +146,7 @@ async def connect_view(request: HttpRequest, user: SignedInUser, granted: Cluste
         if request.method == "POST" or settings.CONNECT_SOCKET:
             listing, selected = await list_entries(request, user)
         else:
-            await _require_admin(user)
+            await require_admin(user)
             listing, selected = await _list_configured(user), None
         if request.method == "POST":
             return await _submit(request, user, _parse_action(request, selected))
@@ -187,7 +187,7 @@ async def list_entries(request: HttpRequest, user: SignedInUser) -> tuple[Connec
     """Return the entries that the user can manage, and the one that the URL selects. Raise `RequestError`."""
     if not settings.CONNECT_SOCKET:
         raise RequestError(FORM_IS_OFF)
-    await _require_admin(user)
+    await require_admin(user)
     reply = await _get_connections(request).call(ListConnections())
     raise_for_error(reply)
     # A cluster is private as soon as the file says so, and for as long as it runs that way.
@@ -218,11 +218,9 @@ def _get_connections(request: HttpRequest) -> Connections:
 
 
 @sync_to_async
-def _require_admin(user: SignedInUser) -> None:
+def require_admin(user: SignedInUser) -> None:
     """Require all permissions of the role. The form lifts restrictions that ``users.manage`` alone cannot."""
-    own = permissions.load_user_grants(user)
-    required = permissions.load_group_grants(users.get_group(permissions.ADMINS)).grants
-    if not all(own.covers(*grant) for grant in required):
+    if not administration.is_full_admin(user):
         raise RequestError(ADMINS_ONLY)
 
 

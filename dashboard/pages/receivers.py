@@ -5,6 +5,7 @@ URLs are secrets. They go to the launcher, and never into a response or the audi
 
 import msgspec
 from django import forms
+from django.conf import settings
 from django.core.validators import RegexValidator
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect, JsonResponse
 from django.views.decorators.debug import sensitive_post_parameters
@@ -45,6 +46,9 @@ async def receivers_view(request: HttpRequest, user: SignedInUser, granted: Clus
     name = clusters.get_cluster(request).name
     location = f"{clusters.get_url_prefix(name)}/receivers"
     try:
+        if request.method != "POST" and not settings.CONNECT_SOCKET:
+            await connect.require_admin(user)
+            return await render_page(request, "receivers.html", user, granted, {"file": settings.CONFIG_FILE})
         listing, _ = await connect.list_entries(request, user)
         entry = next((entry for entry in listing.entries if entry.connection.name == name), None)
         if entry is None:

@@ -62,7 +62,7 @@ async def users_view(request: HttpRequest, user: SignedInUser, cluster_permissio
     except RequestError as error:
         return errors.error_response(request, error.info)
     if request.method != "POST":
-        context = {"completed_action": request.GET.get("done", "")}
+        context = {"completed_action": request.GET.get("done", ""), "role_to_add": request.GET.get("add")}
         return await _render_page(request, admin, user, cluster_permissions, context)
     form = UserActionForm(request.POST)
     if not form.is_valid():

@@ -12,12 +12,13 @@ from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.shortcuts import render
 from django.views.decorators.http import require_safe
 
-from dashboard.accounts import access_links, login, permissions, sso
+from dashboard.accounts import access_links, administration, login, permissions, sso
 from dashboard.accounts.models import AccessLink
 from dashboard.accounts.permissions import ClusterPermissions, SignedInUser
 from dashboard.core import clusters, csrf, errors
 from dashboard.core.assets import Assets, NotBuiltError, load_assets
 from dashboard.live.access import get_hubs
+from dashboard.paths import get_version
 
 
 @require_safe
@@ -56,8 +57,18 @@ async def shell_view(request: HttpRequest) -> HttpResponse:
         "role": role,
         "has_connect_form": bool(settings.CONNECT_SOCKET),
         "has_config_file": bool(settings.CONFIG_FILE),
+        "version": get_version(),
+        "suggests_account": await _should_suggest_account(request, user),
     }
     return render(request, "page.html", {"assets": assets, **page_context})
+
+
+async def _should_suggest_account(request: HttpRequest, user: SignedInUser) -> bool:
+    """Return whether this admin will need a terminal to sign in again, because no admin has an account."""
+    is_temporary = settings.HAS_LAB or clusters.get_cluster(request).is_data_directory
+    if is_temporary or user.get_username() != access_links.USERNAMES[AccessLink.Role.ADMIN]:
+        return False
+    return not await sync_to_async(administration.has_administrator)()
 
 
 @require_safe
@@ -124,6 +135,30 @@ def sign_in_required(permission: str = "") -> Callable[[View], View]:
     return decorator
 
 
+@require_safe
+@sign_in_required()
+async def settings_view(request: HttpRequest, user: SignedInUser, granted: ClusterPermissions) -> HttpResponse:
+    """Redirect to the first tab of Settings that the user can open."""
+    tabs = await _list_settings_tabs(user, granted)
+    return HttpResponseRedirect(request.META.get("SCRIPT_NAME", "") + tabs[0][0])
+
+
+@sync_to_async
+def _list_settings_tabs(user: SignedInUser, granted: ClusterPermissions) -> list[tuple[str, str]]:
+    """Return the path and the label of each tab that the user can open."""
+    manages_users = granted.can_view and permissions.load_user_grants(user).covers(administration.MANAGE_USERS, "/", "")
+    is_admin = manages_users and administration.is_full_admin(user)
+    has_alerts = bool(settings.CLUSTERS) and not permissions.get_cluster(user).is_data_directory
+    tabs = (
+        ("/connect", "Clusters", is_admin),
+        ("/receivers", "Alerts", is_admin and has_alerts),
+        ("/users", "Users", manages_users),
+        ("/tokens", "Tokens", True),
+        ("/audit", "Audit log", "audit.read" in granted.cluster_wide),
+    )
+    return [(path, label) for path, label, is_allowed in tabs if is_allowed]
+
+
 async def render_page(
     request: HttpRequest,
     template: str,
@@ -152,12 +187,12 @@ async def get_page_context(
         "has_clusters": bool(settings.CLUSTERS),
         "visible_clusters": list((await permissions.get_visible_titles(user)).items()),
         "has_connect_form": bool(settings.CONNECT_SOCKET),
-        "has_config_file": bool(settings.CONFIG_FILE),
         "has_lab": settings.HAS_LAB,
         "username": user.get_username(),
         "role": permissions.get_role(user, cluster_permissions),
         "has_password": user.has_usable_password(),
-        "can_read_audit_log": "audit.read" in cluster_permissions.cluster_wide,
-        "can_manage_users": "users.manage" in cluster_permissions.cluster_wide,
-        "is_read_only": cluster_permissions.can_view and not (cluster.allow_changes or cluster.is_data_directory),
+        "tabs": await _list_settings_tabs(user, cluster_permissions),
+        "page_path": request.path_info,
+        "cluster_name": cluster.name,
+        "version": get_version(),
     }

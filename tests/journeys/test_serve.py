@@ -65,12 +65,6 @@ def fill_connect_form(page: Page, name: str, connect_string: str) -> None:
     page.tab.get_by_label("Connect string", exact=True).fill(connect_string)
 
 
-def open_cluster_list(page: Page) -> None:
-    page.open().find(".clusters summary").click()
-    with page.tab.expect_navigation():
-        page.find(".clusters a", "Manage clusters").click()
-
-
 def wait_for_history(page: Page, path: str, kind: str) -> None:
     def is_recorded() -> bool:
         response = page.request("GET", f"/api/history?path={path}")
@@ -83,7 +77,7 @@ def test_connect_form_tests_adds_and_removes_a_cluster(
     admin: Page, server: RunningEnsemble, client: KazooClient
 ) -> None:
     client.create("/staging/flag", b"green", makepath=True)
-    open_cluster_list(admin)
+    admin.open().open_settings("Clusters")
     # The warning is that the other cluster has the same server.
     for connect_string, result in (("127.0.0.1:1", "failed"), (f"{server.hosts}/staging", "warning")):
         fill_connect_form(admin, "Staging", connect_string)
@@ -96,7 +90,7 @@ def test_connect_form_tests_adds_and_removes_a_cluster(
     admin.row("/flag").click()
     expect(admin.find(".inspector")).to_contain_text("green")
 
-    open_cluster_list(admin)
+    admin.open().open_settings("Clusters")
     with admin.tab.expect_navigation():
         admin.tab.get_by_label("Edit Staging").click()
     admin.find("summary", "Remove cluster").click()

@@ -31,6 +31,9 @@ export const otherClusterUrl = (name: string, path: string): string =>
 /** The server sets `data-connect` if the clusters come from the Connect form, and not from its configuration. */
 export const hasConnectForm = (): boolean => document.querySelector("#app[data-connect]") !== null;
 
+/** The server sets `data-config-file` if the clusters come from a file, which can be the Connect form's. */
+export const hasConfigFile = (): boolean => document.querySelector("#app[data-config-file]") !== null;
+
 export function webSocketUrl(): string {
   const url = new URL(clusterUrl("/live"), location.href);
   url.protocol = location.protocol === "https:" ? "wss:" : "ws:";

@@ -35,6 +35,7 @@ import {
   showsTimeBar,
   showsTree,
 } from "./shell_layout";
+import "./account_notice";
 import "./splitter";
 import "./topbar";
 import "./shell.css";
@@ -89,7 +90,8 @@ function renderPage(view: ViewState): unknown {
   if (overviewHooks.showsScenario(view)) return lab?.renderScenarioPlayer();
   // In production, the overview shows one application or the list of all applications instead of the diagram.
   if (showsApplicationPage(view)) return html`<zs-application-page></zs-application-page>`;
-  if (isApplicationListLayout(view)) return html`<zs-production-overview></zs-production-overview>`;
+  if (isApplicationListLayout(view))
+    return html`<zs-account-notice></zs-account-notice><zs-production-overview></zs-production-overview>`;
   const page = getPage(view.page);
   // The overview and znodes pages have no `render`.
   if (!page.render) return nothing;

@@ -82,5 +82,7 @@ export function start(root: HTMLElement, source: DataSource): void {
   socket.start();
   publishView(app.view());
   root.replaceChildren(shell);
+  // Help on the server-rendered pages links here.
+  if (location.hash === "#shortcuts") app.dispatch({ type: "open-dialog", name: "keys" });
   scheduleRender();
 }

@@ -2,7 +2,7 @@
 import { html, nothing, svg, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { csrfToken } from "../api/csrf";
-import { basePath, clusterUrl, hasConnectForm, otherClusterUrl } from "../api/urls";
+import { basePath, clusterUrl, otherClusterUrl } from "../api/urls";
 import { renderStatusLabel } from "../features/health";
 import "../features/jobs";
 import { escapeInvisible } from "../format/names";
@@ -33,9 +33,7 @@ const zoneButton = (zone: TimeZone, label: string): TemplateResult =>
 /** The server sets `data-password` if the user has a password. Users who joined through an invite link have none. */
 const hasPassword = (): boolean => document.querySelector<HTMLElement>("#app")?.dataset["password"] !== undefined;
 
-/** The server sets `data-config-file` if the clusters come from a file, which can be the Connect form's. */
-const hasConfigFile = (): boolean => document.querySelector("#app[data-config-file]") !== null;
-const canManageClusters = (view: ViewState): boolean => view.role === "admin" && hasConfigFile();
+const getVersion = (): string => document.querySelector<HTMLElement>("#app")?.dataset["version"] ?? "";
 
 /** Renders a cluster's label, such as "production". */
 const renderLabel = (text: string) => (text ? html`<span class="label">${text}</span>` : nothing);
@@ -88,10 +86,16 @@ export class TopBar extends AppComponent {
               </button>`
             : nothing
         }
-        ${renderAccountMenu(view)}
+        ${view.role ? renderSettingsLink() : nothing} ${renderAccountMenu(view)}
       </div>
     `;
   }
+}
+
+function renderSettingsLink(): TemplateResult {
+  return html`<a class="btn-quiet settings-link" href=${clusterUrl("/settings")} data-tooltip="Settings"
+    >${icon("i-settings")}<span>Settings</span></a
+  >`;
 }
 
 /**
@@ -107,6 +111,7 @@ export function renderAccountMenu(view: ViewState): TemplateResult {
     html`<button type="button" popovertarget="account" aria-keyshortcuts=${key} @click=${() => view.dispatch(command)}>
       ${text}<kbd aria-hidden="true">${key}</kbd>
     </button>`;
+  const shortcuts = item("Keyboard shortcuts", "?", { type: "open-dialog", name: "keys" });
   return html`<button
       type="button"
       class="account-button"
@@ -125,8 +130,8 @@ export function renderAccountMenu(view: ViewState): TemplateResult {
       </div>
       ${item("Light or dark mode", "t", { type: "toggle-theme" })}
       ${offersProjectorView ? item(projectorLabel, "p", { type: "toggle-presentation" }) : nothing}
-      ${item("Keyboard shortcuts", "?", { type: "open-dialog", name: "keys" })}
-      ${view.role ? renderAccountLinks(view) : nothing}
+      ${view.role ? html`<a class="account-settings" href=${clusterUrl("/settings")}>Settings</a>` : nothing}
+      ${view.role ? [renderHelp(view, shortcuts), renderAccountLinks()] : shortcuts}
     </div>`;
 }
 
@@ -136,30 +141,29 @@ function renderIdentity(view: ViewState): TemplateResult {
   // Whether the user may change some subtrees, but not the whole tree.
   const isRestricted = writablePrefixes.length > 0 && !writablePrefixes.includes(ROOT);
   const prefixNote = html`<p class="account-note">You can change znodes ${formatPrefixes(writablePrefixes)}.</p>`;
-  // The files of a data directory are always read-only, so --allow-changes would not help there.
-  const needsAllowChangesFlag = view.readOnly && !view.status?.data_directory;
-  const readOnlyReason = hasConnectForm()
-    ? "an admin can allow changes under Manage clusters"
-    : hasConfigFile()
-      ? html`the configuration file does not set <code>allow_changes</code>`
-      : html`Zooscope was started without <code>--allow-changes</code>`;
   return html`<p class="account-identity"><b>${view.user}</b><span>${view.role}</span></p>
-    ${isRestricted ? prefixNote : nothing}
-    ${needsAllowChangesFlag ? html`<p class="account-note">Read-only: ${readOnlyReason}.</p>` : nothing}`;
+    ${isRestricted ? prefixNote : nothing}`;
 }
 
-function renderAccountLinks(view: ViewState): TemplateResult {
-  return html`<a href=${clusterUrl("/tokens")}>API tokens</a>
-    <a href=${clusterUrl("/api/docs")}>API documentation</a>
-    ${hasPassword() ? html`<a href=${clusterUrl("/password")}>Change password</a>` : nothing}
-    ${canManageClusters(view) ? html`<a href=${clusterUrl("/connect")}>Manage clusters</a>` : nothing}
-    ${view.permissions.has("users.manage") ? html`<a href=${clusterUrl("/users")}>Users</a>` : nothing}
-    ${view.permissions.has("audit.read") ? html`<a href=${clusterUrl("/audit")}>Audit log</a>` : nothing}
+function renderHelp(view: ViewState, shortcuts: TemplateResult): TemplateResult {
+  return html`<details class="account-help">
+    <summary>Help</summary>
+    ${shortcuts}
+    <a href=${clusterUrl("/health/reference")}>Guide to health checks</a>
+    <a href=${clusterUrl("/applications/guide")}>Guide to applications</a>
+    ${view.status?.lab ? html`<a href=${clusterUrl("/lab/self-study")}>Self-study guide</a>` : nothing}
+    <a href=${clusterUrl("/api/docs")}>API reference</a>
+  </details>`;
+}
+
+function renderAccountLinks(): TemplateResult {
+  return html`${hasPassword() ? html`<a href=${clusterUrl("/password")}>Change password</a>` : nothing}
     <a href=${`${basePath()}/login`}>Switch user</a>
     <form method="post" action=${`${basePath()}/logout`}>
       <input type="hidden" name="csrfmiddlewaretoken" value=${csrfToken()} />
       <button type="submit">Sign out</button>
-    </form>`;
+    </form>
+    <p class="account-note">Zooscope ${getVersion()}</p>`;
 }
 
 /** Renders the cluster's name. With several clusters, the name opens a list of all clusters and their health. */
@@ -169,9 +173,7 @@ export function renderClusterSwitcher(view: ViewState): TemplateResult | typeof 
   if (!title) return nothing;
   const heading = renderClusterHeading(view, title);
   const tooltip = getTooltip(view);
-  const hasOthers = view.clusters.length > 1;
-  if (!hasOthers && !canManageClusters(view))
-    return html`<span class="cluster" data-tooltip=${tooltip}>${heading}</span>`;
+  if (view.clusters.length < 2) return html`<span class="cluster" data-tooltip=${tooltip}>${heading}</span>`;
   const health = current?.health ?? "unknown";
   // Switching to another cluster keeps the current page. A global page covers all clusters, so it is not kept.
   const targetPage = getPage(view.page).isGlobal ? "overview" : view.page;
@@ -181,9 +183,7 @@ export function renderClusterSwitcher(view: ViewState): TemplateResult | typeof 
       ${icon("i-down")}
     </summary>
     <nav aria-label="Clusters">
-      ${view.clusters.map((cluster) => renderClusterLink(cluster, targetPage))}
-      ${hasOthers ? renderAllClustersLink(view) : nothing}
-      ${canManageClusters(view) ? html`<a class="manage-clusters" href=${clusterUrl("/connect")}>Manage clusters</a>` : nothing}
+      ${view.clusters.map((cluster) => renderClusterLink(cluster, targetPage))} ${renderAllClustersLink(view)}
     </nav>
   </details>`;
 }

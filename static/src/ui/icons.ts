@@ -133,6 +133,12 @@ export const sprite = html`<svg class="sprite" aria-hidden="true">
     <symbol id="i-move" viewBox="0 0 16 16">
       <path d="M2 4V12.5H13.5V6H8L6.5 4ZM5.5 9.2H10M8.3 7.5L10 9.2L8.3 10.9" />
     </symbol>
+    <symbol id="i-settings" viewBox="0 0 16 16">
+      <circle cx="8" cy="8" r="1.9" />
+      <path
+        d="M6.7 1.5H9.3L9.7 3.4L11.1 4.2L13 3.6L14.3 5.9L12.8 7.2V8.8L14.3 10.1L13 12.4L11.1 11.8L9.7 12.6L9.3 14.5H6.7L6.3 12.6L4.9 11.8L3 12.4L1.7 10.1L3.2 8.8V7.2L1.7 5.9L3 3.6L4.9 4.2L6.3 3.4Z"
+      />
+    </symbol>
     <symbol id="i-more" viewBox="0 0 16 16"><path d="M3.5 8H3.6M8 8H8.1M12.5 8H12.6" stroke-width="2.6" /></symbol>
     <symbol id="i-screen" viewBox="0 0 16 16"><path d="M2 3H14V11H2ZM8 11V14M5.5 14H10.5" /></symbol>
     <symbol id="s-warn" viewBox="0 0 20 20">

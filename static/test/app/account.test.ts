@@ -2,6 +2,7 @@ import { render } from "lit";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { view } from "../../gallery/samples";
 import { saveCsrfToken } from "../../src/api/csrf";
+import { AccountNotice } from "../../src/app/account_notice";
 import { renderAccountMenu } from "../../src/app/topbar";
 import type { ViewState } from "../../src/live/view";
 
@@ -38,10 +39,11 @@ describe("the account menu", () => {
     ]);
   });
 
-  it("links to the audit log only with permission", () => {
-    expect(links(renderMenu({ role: "operator", permissions: new Set(["audit.read"]) }))).toContain("/audit");
-    const linksForEveryUser = ["/tokens", "/api/docs", "/login"];
-    expect(links(renderMenu({ role: "viewer", permissions: new Set() }))).toEqual(linksForEveryUser);
+  it("has the version, and Help with the guides and the API reference", () => {
+    document.body.innerHTML = '<div id="app" data-version="1.2.3"></div>';
+    const root = renderMenu({ role: "viewer", status: null });
+    expect(links(root)).toEqual(["/settings", "/health/reference", "/applications/guide", "/api/docs", "/login"]);
+    expect(root.textContent).toContain("Zooscope 1.2.3");
   });
 
   it("offers a password change only to users with a password", () => {
@@ -56,11 +58,6 @@ describe("the account menu", () => {
     expect(links(renderMenu({ role: "operator" }))).toContain("/c/b/password");
   });
 
-  it("names the --allow-changes option only in read-only mode", () => {
-    expect(renderMenu({ role: "operator", readOnly: true }).textContent).toContain("--allow-changes");
-    expect(renderMenu({ role: "operator", readOnly: false }).textContent).not.toContain("--allow-changes");
-  });
-
   it("offers the theme and the shortcuts, but no links, while nobody is signed in", () => {
     const dispatch = vi.fn<ViewState["dispatch"]>();
     const root = renderMenu({ role: "", page: "znodes", dispatch });
@@ -68,4 +65,15 @@ describe("the account menu", () => {
     expect(dispatch.mock.calls.flat()).toEqual([{ type: "toggle-theme" }, { type: "open-dialog", name: "keys" }]);
     expect(root.querySelectorAll("a, form")).toHaveLength(0);
   });
+});
+
+it("remembers that the suggestion of an account was dismissed", async () => {
+  async function loadPage(): Promise<AccountNotice> {
+    document.body.innerHTML = '<div id="app" data-suggest-account></div>';
+    const notice = document.body.firstElementChild!.appendChild(new AccountNotice());
+    await notice.updateComplete;
+    return notice;
+  }
+  (await loadPage()).querySelector("button")!.click();
+  expect((await loadPage()).querySelector(".account-notice")).toBeNull();
 });

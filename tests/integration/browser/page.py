@@ -177,6 +177,11 @@ class Page:
         self.find(".account-button").click()
         self.find("#account button", label).click()
 
+    def open_settings(self, tab: str) -> None:
+        for link in (self.find(".settings-link"), self.find(".pages-tabs a", tab)):
+            with self.tab.expect_navigation():
+                link.click()
+
     def wait_until(self, description: str, condition: Callable[[], Any], timeout: float = TIMEOUT_SECONDS) -> Any:
         """Poll ``condition`` and return its first true result. Browser events are processed between polls."""
         return wait_for(

@@ -55,7 +55,8 @@ def check_first_run(start_serve: Callable[[], Command], browser: Browser, direct
         open_znode(admin, "/staged", "green")
         other_tab = Page(admin.tab.context, admin.base_url).open()
 
-        choose_in_switcher(admin, "Manage clusters")
+        admin.wait_until_live()
+        admin.open_settings("Clusters")
         admin.tab.get_by_label("Authentication").select_option("Digest")
         admin.tab.get_by_label("Allow changes").check()
         fields = {"Name": "Production EU", "Connect string": production.hosts, "Username": "app", "Password": "typo"}
@@ -63,7 +64,7 @@ def check_first_run(start_serve: Callable[[], Command], browser: Browser, direct
         try_connection(admin, "ok", {"Password": DIGEST_PASSWORD})
         admin.button("Connect", exact=True).click()
         open_znode(admin, "/color", "blue")
-        expect(other_tab.find(".clusters .cluster-state")).to_have_text(["LIVE", "LIVE"])
+        expect(other_tab.find(".clusters .cluster-state")).to_have_text(["Healthy", "Healthy"])
         other_tab.tab.close()
 
         admin.find(".inspector .znode-edit", "Edit").click()
@@ -74,8 +75,7 @@ def check_first_run(start_serve: Callable[[], Command], browser: Browser, direct
         expect(editor).to_have_count(0)
         assert client.get("/color")[0] == b"blueberry"
 
-        admin.find(".account-button").click()
-        admin.find("#account a", "Users").click()
+        admin.open_settings("Users")
         admin.find("summary", "Add user").click()
         fill(admin, {"Username": "ann", "Password": COLLEAGUE_PASSWORD})
         admin.button("Add", exact=True).click()
@@ -88,7 +88,6 @@ def check_first_run(start_serve: Callable[[], Command], browser: Browser, direct
         fill(colleague, {"Username": "ann", "Password": COLLEAGUE_PASSWORD})
         colleague.button("Sign in").click()
         open_znode(colleague, "/staged", "green")
-        expect(colleague.find("a", "Manage clusters")).to_have_count(0)
         choose_in_switcher(colleague, "Production EU")
         open_znode(colleague, "/color", "blueberry")
         colleague.wait_until(
@@ -98,7 +97,8 @@ def check_first_run(start_serve: Callable[[], Command], browser: Browser, direct
 
         returning = Page(stack.enter_context(browser.new_context()), colleague.base_url)
         returning.tab.goto(serve.link("Admin"))
-        choose_in_switcher(returning, "Manage clusters")
+        returning.wait_until_live()
+        returning.open_settings("Clusters")
         with returning.tab.expect_navigation():
             returning.tab.get_by_label("Edit Production EU").click()
         expect(returning.tab.get_by_label("Allow changes")).to_be_checked()

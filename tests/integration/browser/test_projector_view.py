@@ -68,7 +68,9 @@ def test_projector_and_shortcut_buttons_are_available_on_small_screen(
     page = open_page(operator_state, viewport=PROJECTOR_VIEWPORT).open()
     page.choose_from_account_menu("Projector view")
     expect(page.find("#app")).to_have_attribute("data-presentation", "true")
-    page.choose_from_account_menu("Keyboard shortcuts")
+    page.find(".account-button").click()
+    page.find("#account summary", "Help").click()
+    page.button("Keyboard shortcuts").click()
     expect(page.find("dialog[open]")).to_contain_text("Toggle light or dark")
 
 

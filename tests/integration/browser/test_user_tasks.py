@@ -78,8 +78,8 @@ def admin(open_page: OpenPage, admin_name: str) -> Page:
 @pytest.mark.thorough
 def test_add_promote_and_deactivate_user(admin: Page, open_page: OpenPage) -> None:
     user = StepCounter(admin)
-    user.click(admin.find(".account-button"))
-    user.click(admin.find("#account").get_by_role("link", name="Users"))
+    user.click(admin.find(".settings-link"))
+    user.click(admin.find(".pages-tabs").get_by_role("link", name="Users"))
     user.click(admin.find("summary", "Add user"))
     user.type_text("bob", admin.tab.get_by_label("Username", exact=True))
     user.press("Tab")

@@ -87,8 +87,7 @@ class Month:
         with admin.tab.expect_navigation():
             admin.button("Add receiver").click()
         self.send_test(admin)
-        admin.find(".account-button").click()
-        follow(admin, "Users")
+        admin.open_settings("Users")
         admin.find("summary", "Add user").click()
         fill(admin, {"Username": "ann", "Password": PASSWORD})
         admin.button("Add", exact=True).click()
@@ -136,8 +135,7 @@ def follow(page: Page, link: str) -> None:
 
 def open_clusters(admin: Page) -> None:
     admin.wait_until_live()
-    admin.find(".clusters summary").click()
-    follow(admin, "Manage clusters")
+    admin.open_settings("Clusters")
 
 
 def read_colors(page: Page) -> set[str]:

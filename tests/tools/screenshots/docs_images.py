@@ -308,8 +308,7 @@ def capture_connect(browser: Browser, directory: Path) -> None:
             page.tab.get_by_label(label, exact=True).fill(value)
         save(page, "add-receiver.png")
 
-        page.open().find(".clusters summary").click()
-        page.find(".clusters a", "Manage clusters").click()
+        page.open().open_settings("Clusters")
         page.tab.get_by_label("Edit Production").click()
         page.tab.get_by_label("On-demand mode").check()
         with page.tab.expect_navigation():

@@ -23,7 +23,7 @@ UNREDACTED = Check(
     "Unredacted credentials",
     "zooscope",
     impact="Everyone who can view this cluster in Zooscope can read them, also with an invite link.",
-    remedy="Redact them. If you connected in the browser, use Manage clusters.",
+    remedy="Redact them. If you connected in the browser, edit the cluster under Settings.",
     is_security=True,
 )
 

@@ -1,6 +1,6 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
-import { clusterUrl, hasConnectForm } from "../../api/urls";
+import { clusterUrl } from "../../api/urls";
 import { escapeInvisible, renderMessage } from "../../format/names";
 import { pluralize } from "../../format/numbers";
 import { capitalize } from "../../format/text";
@@ -34,18 +34,27 @@ const LOST_RECEIVERS_NOTE =
 @customElement("zs-notifications")
 export class Notifications extends AppComponent {
   private readonly alerts = new TopicController(this, () => "alerts" as const);
+  private hasLoaded = false;
 
   protected override render(): unknown {
     const alerts = this.alerts.value;
     return alerts ? [this.renderReceivers(alerts), this.renderRules(alerts)] : nothing;
   }
 
+  /** Follows a link such as /health#rules. The browser cannot, because the section appears after the page has loaded. */
+  protected override updated(): void {
+    if (this.hasLoaded || !this.alerts.value) return;
+    this.hasLoaded = true;
+    const label = /^#(rules|silences|receivers)$/.exec(location.hash)?.[1];
+    if (label) document.querySelector(`section[aria-label=${capitalize(label)}]`)?.scrollIntoView({ block: "center" });
+  }
+
   private renderReceivers({ receivers = {}, routes = [], sender, heartbeat }: Alerts): TemplateResult {
     const items = Object.entries(receivers).map(([name, delivery]) => this.renderReceiver(name, delivery));
     const notes = items.length ? routes.map(describeRoute) : [];
-    const canManage = this.view.role === "admin" && hasConnectForm();
+    const canManage = this.view.role === "admin";
     const link = (label: string) => html`<a class="health-link" href=${clusterUrl("/receivers")}>${label}</a>`;
-    const advice = canManage ? link("Add a receiver") : renderMessage("See `zooscope docs alerts`.");
+    const advice = canManage ? link("Add a receiver") : "An admin can add one under Settings.";
     const hasReceivers = items.length > 0;
     const emptyNote = html`<p class="health-note">
       No receivers are configured, so no notifications are sent. ${advice}

@@ -1,6 +1,7 @@
 // The controls that offer the actions on znodes: the menu, and the bars of buttons.
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property, query } from "lit/decorators.js";
+import { clusterUrl, hasConfigFile, hasConnectForm } from "../../api/urls";
 import { isInSubtree, ROOT, SYSTEM_PATH } from "../../format/paths";
 import { truncateName } from "../../format/truncated_names";
 import { formatPrefixes, type PathPermissions } from "../../live/permissions";
@@ -143,9 +144,11 @@ export class ZnodeActionBar extends AppComponent {
   protected override render(): TemplateResult | typeof nothing {
     const { target } = this;
     const { znodeActions, permissions } = this.services;
-    const restriction = describeRestriction(permissions.paths, target.path);
+    const restriction = this.view.readOnly
+      ? explainReadOnly(this.view)
+      : describeRestriction(permissions.paths, target.path);
     const restrictionNote = restriction
-      ? html`<p class="action-restriction">${icon("i-info")}${restriction}</p>`
+      ? html`<p class="action-restriction">${icon("i-info")}<span>${restriction}</span></p>`
       : nothing;
     if (!znodeActions.hasWriteActions(target.path)) return restrictionNote;
     const openMenu = (event: Event): void =>
@@ -175,6 +178,16 @@ export class ZnodeActionBar extends AppComponent {
       ${icon("i-plus")}Create child…
     </button>`;
   }
+}
+
+/** Says how an admin allows changes. A recording file and a data directory can never be changed, so they get "". */
+function explainReadOnly({ role, status }: ViewState): TemplateResult | "" {
+  if (!role || status?.data_directory) return "";
+  const settings = role === "admin" ? html`<a class="link" href=${clusterUrl("/connect")}>Settings</a>` : "Settings";
+  let remedy = html`start Zooscope with <code>--allow-changes</code>`;
+  if (hasConnectForm()) remedy = html`select “Allow changes” for it under ${settings}`;
+  else if (hasConfigFile()) remedy = html`set <code>allow_changes = true</code> in its configuration`;
+  return html`This cluster is read-only. An admin can ${remedy}.`;
 }
 
 /** Explains why this znode cannot be changed. Returns "" if the user can change it, or cannot change any znode. */
