@@ -23,6 +23,7 @@ from dashboard.audit import audit_log
 from dashboard.audit.audit_log import Actor
 from dashboard.core import lab, state_dir
 from dashboard.core.database import optional_write
+from dashboard.core.input_errors import InputError
 from zkbridge.protocol.calls import VIEW
 
 TOKEN_PREFIX = "zs_"  # noqa: S105 - not a secret
@@ -41,7 +42,7 @@ _TOKEN_PATTERN = re.compile(r"zs_[A-Za-z0-9_-]{43}")
 _LAST_USED_RESOLUTION = timedelta(minutes=1)
 
 
-class TokenCreationError(ValueError):
+class TokenCreationError(InputError):
     """Raised if a token cannot be created. The message is suitable for the user."""
 
 
@@ -73,16 +74,17 @@ def create(
     max_days = get_max_lifetime_days(user)
     days = min(DEFAULT_LIFETIME_DAYS, max_days) if days is None else days
     if not 0 < len(name) <= MAX_NAME_LENGTH or not name.isprintable():
-        raise TokenCreationError(f"The token name must have 1 to {MAX_NAME_LENGTH} printable characters.")
+        raise TokenCreationError(f"The token name must have 1 to {MAX_NAME_LENGTH} printable characters.", field="name")
     if _is_local(user, name):
-        raise TokenCreationError(f"The token name {name!r} is reserved. Choose another one.")
+        raise TokenCreationError(f"The token name {name!r} is reserved. Choose another one.", field="name")
     if max_days < days <= MAX_LIFETIME_DAYS:
         raise TokenCreationError(
             "Tokens created after signing in with a link expire after one day. Sign in with a password to "
-            "create a longer-lived token."
+            "create a longer-lived token.",
+            field="days",
         )
     if not 1 <= days <= MAX_LIFETIME_DAYS:
-        raise TokenCreationError(f"The token lifetime must be 1 to {MAX_LIFETIME_DAYS} days.")
+        raise TokenCreationError(f"The token lifetime must be 1 to {MAX_LIFETIME_DAYS} days.", field="days")
     for scope in unique_scopes:
         if scope not in (*lab.list_offered(), VIEW):
             raise TokenCreationError(f"Unknown permission {scope[:40]!r}.")

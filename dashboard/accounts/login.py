@@ -49,7 +49,7 @@ class LoginView(auth_views.LoginView):
         return render_form(self.request, self.get_redirect_url())
 
     def form_invalid(self, form: AuthenticationForm) -> HttpResponse:
-        """Show the same error for every failure. Don't echo the username, in case the user typed a password there."""
+        """Show the same error for every failure. Don't log the username, in case the user typed a password there."""
         logger.warning("Failed sign-in attempt from %s", self.request.META.get("REMOTE_ADDR"))
         message = "Incorrect username or password."
         return render_form(self.request, self.get_redirect_url(), 401, error=message, is_invalid=True)
@@ -93,11 +93,13 @@ class LogoutView(auth_views.LogoutView):
 def render_form(
     request: HttpRequest, next_url: str, status: int = 200, *, error: str = "", is_invalid: bool = False
 ) -> HttpResponse:
-    """Render an empty login form. If ``is_invalid`` is true, mark the username and password as invalid."""
+    """Render the login form. After an ``error``, it keeps the username. ``is_invalid`` marks both fields."""
+    username = LoginForm(request, request.POST).get_username() if error else ""
     context = {
         "next": safe_next_url(next_url),
         "error": error,
         "is_invalid": is_invalid,
+        "username": username if username.isprintable() else "",
         "current_username": request.user.get_username(),
     }
     return errors.render_public_page(request, "login.html", context, status=status)

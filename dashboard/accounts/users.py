@@ -23,6 +23,7 @@ from dashboard.accounts.viewers import VIEWER_NAME_PATTERN, VIEWERS
 from dashboard.audit import audit_log
 from dashboard.audit.audit_log import Actor
 from dashboard.core import lab
+from dashboard.core.input_errors import InputError
 from zkbridge.protocol.calls import VIEW
 from zkbridge.protocol.topics import InvalidTopicError, check_path
 
@@ -32,7 +33,7 @@ ROLES = {"viewer": VIEWERS, "operator": OPERATORS, "admin": ADMINS}
 LINK_USERNAME_PATTERN = re.compile("|".join([*access_links.USERNAMES.values(), VIEWER_NAME_PATTERN.pattern]))
 
 
-class UserChangeError(ValueError):
+class UserChangeError(InputError):
     """Raised if a change is rejected. Nothing was changed, and the message is suitable for the user."""
 
 
@@ -58,16 +59,20 @@ def add(name: str, password: str, role: str, actor: Actor | str) -> User:
         UserChangeError: The name is invalid, reserved or in use, or the password or the role is refused.
     """
     if get_user_model().objects.filter(username=name).exists() or resembles_other_username(name):
-        raise UserChangeError(f"The username {name!r} is already in use.")
+        raise UserChangeError(f"The username {name!r} is already in use.", field="name")
     if LINK_USERNAME_PATTERN.fullmatch(fold_username(name)):
-        raise UserChangeError(f"The username {name!r} is reserved for login and invite links. Choose another.")
+        raise UserChangeError(
+            f"The username {name!r} is reserved for login and invite links. Choose another.", field="name"
+        )
     if name != (normalized_name := User.normalize_username(name)):  # The login form normalizes what users type.
-        raise UserChangeError(f"Invalid username {name!r}: use its normalized Unicode form, {normalized_name!r}.")
+        raise UserChangeError(
+            f"Invalid username {name!r}: use its normalized Unicode form, {normalized_name!r}.", field="name"
+        )
     user = get_user_model()(username=name)
     try:
         user.clean_fields(exclude=["password"])
     except ValidationError as error:
-        raise UserChangeError(f"Invalid username {name!r}: {' '.join(error.messages)}") from None
+        raise UserChangeError(f"Invalid username {name!r}: {' '.join(error.messages)}", field="name") from None
     _set_password(user, password)
     user.save()
     user.groups.add(_group(ROLES[role]))
@@ -146,11 +151,13 @@ def grant(grantee: User | Group, permission: str, prefix: str, cluster: str, act
     if permission not in available:
         raise UserChangeError(f"Unknown permission {permission!r}. Available permissions: {', '.join(available)}.")
     if prefix != "/" and permission not in {*PRESETS, *PATH_SCOPED_PERMISSIONS}:
-        raise UserChangeError(f"{permission} applies to a whole cluster and cannot be limited to a path.")
+        raise UserChangeError(
+            f"{permission} applies to a whole cluster and cannot be limited to a path.", field="prefix"
+        )
     try:
         check_path(prefix)
     except InvalidTopicError as error:
-        raise UserChangeError(error.info.message) from None
+        raise UserChangeError(error.info.message, field="prefix") from None
     Grant.objects.get_or_create(permission=permission, prefix=prefix, cluster=cluster, **grantee_fields(grantee))
     audit_log.record(
         actor, "permission.grant", _format_grantee(grantee), _audit_parameters(permission, prefix, cluster)
@@ -256,7 +263,7 @@ def check_password(user: User, password: str) -> None:
     try:
         validate_password(password, user)
     except ValidationError as error:
-        raise UserChangeError(f"Invalid password: {' '.join(error.messages)}") from None
+        raise UserChangeError(f"Invalid password: {' '.join(error.messages)}", field="password") from None
 
 
 def _group(name: str) -> Group:

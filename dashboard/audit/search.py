@@ -14,6 +14,7 @@ from django.utils.dateparse import parse_date, parse_datetime
 
 from dashboard.audit.models import RESTORE_ACTION, AuditEntry
 from dashboard.core import lab
+from dashboard.core.input_errors import InputError
 from zkbridge.protocol.calls import COMMANDS, HEALTH_SECURITY, SCENARIO_CONTROL_METHODS, WORKLOAD_METHODS
 
 RESULTS = tuple(AuditEntry.Result.values)
@@ -66,7 +67,7 @@ _PATH_START = r"(^|[^A-Za-z0-9_.~-]|\\[nrt]|\\u[0-9a-f]{4})"
 _PATH_END = r"($|[^A-Za-z0-9_-])"
 
 
-class InvalidFilterError(ValueError):
+class InvalidFilterError(InputError):
     """Raised for an invalid search filter. The message is suitable for the user."""
 
 
@@ -120,7 +121,7 @@ def search(filters: Filters, visibility: Visibility) -> QuerySet[AuditEntry]:
         )
     if filters.path:
         if not filters.path.startswith("/"):
-            raise InvalidFilterError("The path must start with '/', for example /app.")
+            raise InvalidFilterError("The path must start with '/', for example /app.", field="path")
         if path := filters.path.rstrip("/"):
             entries = _filter_by_path(entries, path)
     if filters.result:
@@ -203,7 +204,9 @@ def _parse_time(name: str, text: str, date_offset: timedelta) -> datetime:
     except (ValueError, OverflowError):
         timestamp = None
     if timestamp is None:
-        raise InvalidFilterError(f"{name!r} must be a date or a timestamp, such as 2026-01-31 or 2026-01-31T18:30.")
+        raise InvalidFilterError(
+            f"{name!r} must be a date or a timestamp, such as 2026-01-31 or 2026-01-31T18:30.", field=name
+        )
     return timestamp
 
 

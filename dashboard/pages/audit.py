@@ -51,7 +51,7 @@ async def audit_view(request: HttpRequest, user: SignedInUser, cluster_permissio
         try:
             entries, next_cursor = await search.get_page(Filters(**filters), visibility, cursor, PAGE_SIZE)
         except InvalidFilterError as error:
-            form.add_error(None, str(error))
+            form.add_error(error.field, str(error))
     context = {
         "form": form,
         "rows": [_build_row(entry) for entry in entries],

@@ -87,7 +87,7 @@ async def tokens_view(
                 user, fields["name"], form.get_scopes(), fields["days"], user.get_username(), link_id
             )
         except api_tokens.TokenCreationError as error:
-            form.add_error(None, str(error))
+            form.add_error(error.field, str(error))
         else:
             context = {"form": TokenForm(user), "new_token": token, "secret": secret}
             return await _render_page(request, user, cluster_permissions, context)

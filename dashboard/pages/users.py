@@ -75,7 +75,7 @@ async def users_view(request: HttpRequest, user: SignedInUser, cluster_permissio
     except LastAdministratorError as error:
         return await _render_page(request, admin, user, cluster_permissions, {"form": form, "warning": str(error)}, 409)
     except UserChangeError as error:
-        form.add_error(None, str(error))
+        form.add_error(error.field, str(error))
         return await _render_page(request, admin, user, cluster_permissions, {"form": form}, 400)
     query = {key: request.GET[key] for key in ("user", "group") if key in request.GET}
     return HttpResponseRedirect(f"{reverse('users')}?{urlencode({**query, 'done': action})}", status=303)

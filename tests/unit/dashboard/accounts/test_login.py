@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import re
 from datetime import datetime, timedelta
 from typing import Any
 from unittest.mock import AsyncMock, Mock
@@ -69,7 +70,8 @@ async def test_user_can_sign_in_with_correct_credentials(ann: Any, anonymous: Br
 async def test_all_failures_get_the_same_response(ann: Any, hub: FakeHub, name: str, password: str) -> None:
     async def attempt(name: str, password: str) -> tuple[int, str]:
         response = await log_in(Browser(hub), name.encode("utf-8", "replace").decode(), password)
-        return response.status_code, response.content.decode().partition("csrfmiddlewaretoken")[2].partition(">")[2]
+        form = response.content.decode().partition("csrfmiddlewaretoken")[2].partition(">")[2]
+        return response.status_code, re.sub(r'type="text" value="[^"]*"', "", form)  # It repeats what was typed.
 
     expected = await attempt("ann", "quite wrong")
     assert expected[0] == 401
