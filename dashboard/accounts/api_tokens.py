@@ -202,6 +202,13 @@ def format_label(token: ApiToken) -> str:
     return f"{token.prefix}… {token.name}"
 
 
+def explain_shared_account(username: str, token_label: str) -> str:
+    """Say what a built-in account in the audit log stands for, or return ''. The label is from `format_label`."""
+    if (username, token_label.partition("… ")[2]) == (USERNAMES[Role.OPERATOR], LOCAL_TOKEN_NAME):
+        return "local command line"
+    return "login link" if username in USERNAMES.values() else ""
+
+
 def get_max_lifetime_days(user: SignedInUser) -> int:
     return MAX_LIFETIME_DAYS if user.has_usable_password() else MAX_LINK_USER_LIFETIME_DAYS
 

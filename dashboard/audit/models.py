@@ -3,6 +3,7 @@
 `dashboard.audit.triggers` provides tamper protection at the database level.
 """
 
+from collections.abc import Mapping
 from typing import Any, NoReturn
 
 from django.db import models
@@ -88,6 +89,21 @@ class AuditEntry(models.Model):
     def operation(self) -> str:
         """The action as it is shown. A restore is stored as an import, whose permission it needs."""
         return RESTORE_ACTION if self.action == "subtree.import" and "before" in self.parameters else self.action
+
+    @property
+    def cluster_names(self) -> list[str]:
+        """The clusters that the action concerns: none, one, or the source and the destination of a copy."""
+        # A grant or a change in Settings names its cluster only in the parameters.
+        named = self.parameters.get("cluster", "")
+        if self.action == "subtree.copy" and named:  # Both clusters have an entry. The destination's has "from".
+            return [self.parameters["from"], self.cluster] if "from" in self.parameters else [self.cluster, named]
+        return list(filter(None, [self.cluster or named]))
+
+    def format_target(self, titles: Mapping[str, str]) -> str:
+        """Return the target as it is shown. ``titles`` has the titles of the clusters by name."""
+        if self.action.startswith("cluster."):
+            return str(self.parameters.get("receiver") or titles.get(self.target, self.target))
+        return self.target
 
     @property
     def is_dry_run(self) -> bool:

@@ -19,6 +19,7 @@ from zkbridge.common.abbreviation import escape_invisible
 @startup.use_instance()
 def audit(last: int, prune_before: datetime | None) -> None:
     """Show the latest audit log entries, oldest first, or delete old entries. Deletions are logged too."""
+    from dashboard.accounts.api_tokens import explain_shared_account
     from dashboard.audit import triggers
     from dashboard.audit.models import AuditEntry
 
@@ -27,10 +28,12 @@ def audit(last: int, prune_before: datetime | None) -> None:
         noun = "entry" if count == 1 else "entries"
         click.echo(f"Deleted {count} audit log {noun} from before {prune_before.date()}.")
         return
+    titles = startup.read_served_titles()
     for entry in reversed(AuditEntry.objects.all()[:last]):
         result = f"{entry.result} ({entry.code})" if entry.code else entry.result
         action = entry.operation + (" (dry run)" if entry.is_dry_run else "")
-        line = (
-            f"{entry.at:%Y-%m-%d %H:%M:%S}Z  {entry.user}  {entry.client_ip}  {action}  {entry.target or '-'}  {result}"
-        )
-        click.echo(escape_invisible(line))
+        explanation = explain_shared_account(entry.user, entry.api_token)
+        user = f"{entry.user} ({explanation})" if explanation else entry.user
+        clusters = " to ".join(titles.get(name) or name for name in entry.cluster_names)
+        cells = (user, entry.client_ip, clusters or "-", action, entry.format_target(titles) or "-", result)
+        click.echo(escape_invisible("  ".join((f"{entry.at:%Y-%m-%d %H:%M:%S}Z", *cells))))

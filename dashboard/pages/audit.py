@@ -5,14 +5,16 @@ from typing import Any
 from urllib.parse import urlencode
 
 from django import forms
+from django.conf import settings
 from django.http import HttpRequest, HttpResponse
 from django.views.decorators.http import require_safe
 
-from dashboard.accounts import permissions
+from dashboard.accounts import api_tokens, permissions
 from dashboard.accounts.permissions import ClusterPermissions, SignedInUser
 from dashboard.audit import search
 from dashboard.audit.models import AuditEntry
 from dashboard.audit.search import ACTIONS, RESULTS, Filters, InvalidFilterError
+from dashboard.core import clusters
 from dashboard.pages.views import render_page, sign_in_required
 
 PAGE_SIZE = 50
@@ -52,9 +54,15 @@ async def audit_view(request: HttpRequest, user: SignedInUser, cluster_permissio
             entries, next_cursor = await search.get_page(Filters(**filters), visibility, cursor, PAGE_SIZE)
         except InvalidFilterError as error:
             form.add_error(error.field, str(error))
+    titles = await permissions.get_visible_titles(user)
     context = {
+        "audited_clusters": [
+            (cluster.name, cluster.title)
+            for cluster in settings.CLUSTERS
+            if await permissions.allows(permissions.copy_for_cluster(user, cluster), "audit.read")
+        ],
         "form": form,
-        "rows": [_build_row(entry) for entry in entries],
+        "rows": [_build_row(entry, titles) for entry in entries],
         "query": urlencode(filters),
         "next_page_query": urlencode({**filters, "before": next_cursor}) if next_cursor else "",
         "is_first_page": cursor is None,
@@ -62,19 +70,36 @@ async def audit_view(request: HttpRequest, user: SignedInUser, cluster_permissio
     return await render_page(request, "audit.html", user, cluster_permissions, context, 400 if form.errors else 200)
 
 
-def _build_row(entry: AuditEntry) -> dict[str, Any]:
+def _build_row(entry: AuditEntry, titles: dict[str, str]) -> dict[str, Any]:
     response = entry.response or {}
     details = {key: value for key, value in response.items() if key not in ("problem", "result")}
     return {
         "entry": entry,
         "session_name": response.get("name", "") if entry.action.startswith("session.") else "",
-        # For an action on a network link, the entry's target already names both ends of the link.
-        "destination": "" if entry.action.startswith("link.") else entry.parameters.get("to", ""),
+        "user_explanation": api_tokens.explain_shared_account(entry.user, entry.api_token),
+        "clusters": [titles.get(name, name) for name in entry.cluster_names],
+        "targets": _list_targets(entry, titles),
         "parameters": _format_json(entry.parameters),
         "error": (entry.error or {}).get("message", ""),
         "response": _format_json(details),
         "duration_ms": round((entry.ended_at - entry.at).total_seconds() * 1000) if entry.ended_at else None,
     }
+
+
+def _list_targets(entry: AuditEntry, titles: dict[str, str]) -> list[tuple[str, str]]:
+    """Return the text and the URL of the entry's target, and of its destination. Only a znode has a URL."""
+    names = entry.cluster_names or [""]
+    target = entry.format_target(titles)
+    if len(names) > 1:
+        target = entry.parameters.get("path", "")  # The destination's entry has the destination as its target.
+    # For an action on a network link, the entry's target already names both ends of the link.
+    destination = "" if entry.action.startswith("link.") else str(entry.parameters.get("to") or "")
+
+    def build_url(name: str, text: str) -> str:
+        is_znode = name in titles and text.startswith("/")
+        return f"{clusters.get_url_prefix(name)}/znodes?{urlencode({'znode': text})}" if is_znode else ""
+
+    return [(text, build_url(name, text)) for name, text in ((names[0], target), (names[-1], destination)) if text]
 
 
 def _format_json(value: dict[str, Any]) -> str:
