@@ -353,8 +353,9 @@ class SessionRegistry:
                 if server_id in self._connections_by_server:
                     reporting_count += 1
                 missing = missing or probe.missing_hint
-            elif not probe.mode and self._ensemble.role(server_id) == "unknown":
-                serving_count += 1  # A server that Zooscope cannot reach may still have clients.
+            elif not probe.mode and self._ensemble.role(server_id) != "down":
+                # A server that Zooscope cannot reach may have clients, above all if the leader counts it as a follower.
+                serving_count += 1
             if probe.expiries is not None and probe.mode in ("leader", "standalone"):
                 self._expiries = probe.expiries
                 self._expiries_reported_at = probe.at - probe.expiries_age_ms

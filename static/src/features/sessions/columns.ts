@@ -179,13 +179,13 @@ function expiryCell({ session, ended, view, hasLeader }: CellContext): TemplateR
   return renderExpiryCountdown(session, view.now, hasLeader);
 }
 
-function serverCell({ session, view }: CellContext): unknown {
+function serverCell({ session, view, ended }: CellContext): unknown {
   const { server: id = "" } = session;
   const server = view.ensemble?.servers[id]
     ? renderInspectLink(view, { kind: "server", id }, formatServer(id))
     : escapeInvisible(id);
   // `connected` is undefined if the servers do not list their connections.
-  if (session.connected !== false) return server || NO_VALUE;
+  if (session.connected !== false) return server || (ended ? NO_VALUE : "unknown");
   return html`<span class="sessions-disconnected">${icon("i-warn")}disconnected</span>
     ${server ? html`<small>was on ${server}</small>` : nothing}`;
 }

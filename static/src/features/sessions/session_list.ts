@@ -224,7 +224,9 @@ function renderLimitations(sessions: Sessions): unknown {
   const notes = [];
   if (hasLeader === false) notes.push("No quorum: sessions cannot expire until it is restored.");
   if (allServersListConnections === false)
-    notes.push("Some servers do not list their connections, so sessions may be missing.");
+    notes.push(
+      "Some servers cannot be asked for their connections, so sessions may be missing, or their connection unknown.",
+    );
   if (leaderReportsExpiry === false && hasLeader !== false)
     notes.push("The leader does not report when sessions expire. Countdowns are estimated or not shown.");
   return notes.length ? renderMissingDataNotice(notes.join(" "), sessions.limitations) : nothing;
