@@ -112,7 +112,7 @@ class Heartbeat(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Receiver(msgspec.Struct, frozen=True, omit_defaults=True):
-    """One receiver of notifications. The Receivers page writes these tables."""
+    """One receiver of notifications. The Alerts tab of Settings writes these tables."""
 
     url_file: LocalPath
     """File with the URL of a webhook or of a Slack incoming webhook, or with an Apprise URL."""
