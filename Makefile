@@ -123,8 +123,8 @@ test: .venv/.java .venv/.chromium .venv/.node
 	@$(MAKE) --no-print-directory --jobs test-frontend-to-log test-python; status=$$?; \
 		cat build/test-frontend.log; exit $$status
 
-test-integration: NEEDS += chromium
-test-integration: .venv/.classes .venv/.chromium $(DIST)
+test-integration: NEEDS += chromium curl
+test-integration: .venv/.classes .venv/.chromium .venv/.curl $(DIST)
 	@$(call run_pytest,.venv,$(INTEGRATION_TIER))
 
 # Newer servers differ, above all in what they tell about an unreadable znode.
