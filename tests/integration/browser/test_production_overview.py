@@ -113,6 +113,7 @@ def test_overview_reports_application_server_and_quorum_failures(
     page: Page, servers: RunningEnsemble, sample: SampleCluster
 ) -> None:
     page.open()
+    page.button("Dismiss this suggestion").click()  # The layout is checked as on later visits.
     check_healthy_cluster(page, servers, sample)
     check_keyboard_navigation(page)
     healthy_at_ms = int(time.time() * 1000)

@@ -80,6 +80,7 @@ def sign_in(browser: Browser, link: str, base: str) -> Page:
     page = Page(new_context(browser), base)
     page.tab.goto(link)
     page.tab.wait_for_url(lambda url: "/login/link/" not in url)
+    page.tab.context.add_init_script("localStorage.setItem('zooscope-account-notice-dismissed', 'true')")
     return page.open()
 
 
