@@ -36,7 +36,7 @@ export function renderEnsembleBand(
         data-tooltip=${formatServerAddress(server)}
         @click=${() => view.dispatch({ type: "select", selection: { kind: "server", id } })}
       >
-        <bdi class="server-name">server ${escapeInvisible(id)}</bdi>
+        <bdi class="server-box-name">server ${escapeInvisible(id)}</bdi>
         <span class="role">${server.role === "leading" ? FLAG : nothing}${formatRole(server)}</span>
         ${status.map((text) => html`<span class="server-line">${text}</span>`)}
       </button>
