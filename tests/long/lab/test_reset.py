@@ -53,7 +53,7 @@ def list_moves(demo: OwnDemo) -> dict[str, list[Move]]:
             ("links/cut", {"from": origin, "to": target, "force": True})
             for origin in (*nodes, *server_names)
             for target in ("ensemble", *server_names)
-            if origin != target
+            if origin != target and server_names != [origin]
         ],
         "workload": [("workload", {"rate": 20, "seconds": 60, "task_duration_ms": 200})],
         "delete": [("jobs/delete", {"path": path}) for path in paths],
