@@ -44,6 +44,9 @@ from zkbridge.storage.config import CHANGES_BUDGET_RATIO, HistoryConfig
 from zkbridge.storage.directory import StorageError
 from zkbridge.zookeeper.command_client import UserWrite
 
+# These tests date their rows in 1970, but the history process expires rows by the real clock.
+RETENTION_DAYS = 36_500
+
 
 class Harness:
     """Runs a recorder, and stands in for the recorder's mirror."""
@@ -54,7 +57,7 @@ class Harness:
         self.tree = Tree()
         children = {"a": pack(Znode(1, 1, ctime=1, mtime=1, data_length=3, data=b"old"))}
         self.tree.adopt(FreshTree(pack(Znode(ctime=1, mtime=1)), {"/": children}, set()), 1, 1)
-        config = HistoryConfig(str(directory), 1 << 30)
+        config = HistoryConfig(str(directory), 1 << 30, retention_days=RETENTION_DAYS)
         hidden = PathFilter(redacted=["/secret"])
         names = {"0x7": "gaia"}
         self.is_live = True
@@ -287,7 +290,7 @@ def test_process_exits_if_bridge_dies_with_unread_responses(tmp_path: Path) -> N
         process = subprocess.Popen(
             [sys.executable, "-m", "zkbridge.features.history.process"], stdin=child_socket, stdout=child_socket
         )
-        bridge_socket.sendall(ipc.encode(Setup(str(tmp_path / "kept"), 1 << 30, 30)))
+        bridge_socket.sendall(ipc.encode(Setup(str(tmp_path / "kept"), 1 << 30, RETENTION_DAYS)))
         assert select.select([bridge_socket], [], [], TIMEOUT_SECONDS)[0], "the history process must respond"
     assert process.wait(TIMEOUT_SECONDS) == 0
 
