@@ -39,9 +39,17 @@ def _read_services(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStat
         (znode, _address(document)) for znode, document in documents if {"name", "id", "address"} <= document.keys()
     ]
     problems = []
-    if services and all(document.get("enabled") is False for _, document in documents):
+    if services and all(_is_disabled(document) for _, document in documents):
         problems.append(ApplicationProblem("No instance is enabled.", "Enable or start an instance.", "critical"))
     return ApplicationStatus(services, problems=problems) if services or not matches else None
+
+
+def _is_disabled(document: Mapping[str, object]) -> bool:
+    """Curator has a flag for this. Spring Cloud Zookeeper keeps its own status in the payload instead."""
+    match document:
+        case {"enabled": False} | {"payload": {"metadata": {"instance_status": "OUT_OF_SERVICE"}}}:
+            return True
+    return False
 
 
 def _address(document: Mapping[str, object]) -> str:
