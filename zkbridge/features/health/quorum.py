@@ -287,7 +287,7 @@ class QuorumMonitor:
         message = f"With {format_count(count, 'voter')}, this configuration has no fault tolerance."
         problem = FAULT_TOLERANCE.build_problem("advice", ENSEMBLE, message)
         yield CheckResult(FAULT_TOLERANCE, [] if rule.fault_tolerance(rule.voters) else [problem])
-        message = f"The ensemble has {count} voters, which tolerate no more failures than {count - 1} voters would."
+        message = f"The ensemble has {count} voters, which tolerate no more failures than {count - 1} would."
         problem = EVEN_VOTERS.build_problem("advice", ENSEMBLE, message)
         # A hierarchical quorum depends on weights, not on the number of voters.
         yield CheckResult(EVEN_VOTERS, [] if rule.groups or count % 2 else [problem])
