@@ -100,6 +100,14 @@ class ReadContext:
         # For ``read`` only: the required znodes that earlier calls have seen.
         self.seen: Collection[str] = ()
 
+    @property
+    def is_fetching(self) -> bool:
+        """Whether the function has seen truncated data, and will be called again with the full data.
+
+        An exception of the function then proves nothing. Unreadable and redacted data is never fetched.
+        """
+        return any(path not in self.tree.unreadable and not self.hidden.redacts(path) for path in self.incomplete_paths)
+
     def is_denied(self, path: str) -> bool:
         """Return whether the znode is unreadable, or may be missing only because an ancestor is."""
         if not self.tree.unreadable:
@@ -284,7 +292,7 @@ class ZnodeView:
         """The full data.
 
         If the full data has not been fetched yet, this returns only the prefix. The application's status is then
-        'unknown' until the rest has been fetched.
+        'unknown' until the rest has been fetched, and the function is called again.
         """
         znode = self.znode
         data = self.data_prefix

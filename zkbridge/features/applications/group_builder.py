@@ -346,8 +346,9 @@ class GroupBuilder:
         return _PENDING_MESSAGE
 
 
-def build_failed_group(path: str, declaration: Declaration, views: Sequence[ZnodeView]) -> Group:
-    """Return the group of an application whose declaration raised an error."""
+def build_failed_group(path: str, declaration: Declaration, views: Sequence[ZnodeView], *, is_fetching: bool) -> Group:
+    """Return the group of an application whose declaration raised an error, possibly for lack of the full data."""
+    message = _PENDING_MESSAGE if is_fetching else _FAILED_MESSAGE
     members = [
         make_member(view, "", declaration) for view in views[:MAX_MEMBERS] if not declaration.has_fixed_name(view)
     ]
@@ -358,8 +359,8 @@ def build_failed_group(path: str, declaration: Declaration, views: Sequence[Znod
         declaration.title,
         members,
         name=name,
-        message=_FAILED_MESSAGE,
-        description=_FAILED_MESSAGE,
+        message=message,
+        description=message,
         analysis_failed=True,
         incomplete=True,
     )

@@ -201,8 +201,9 @@ class GroupReader:
                 return None
             return self._builder.build(path, declaration, status, context, total=len(matches), is_new=is_new)
         except Exception:  # The declaration raised an error, or returned a result of the wrong type.
-            self._failures.log_exception(declaration)
-            return build_failed_group(path, declaration, views)
+            if not context.is_fetching:
+                self._failures.log_exception(declaration)
+            return build_failed_group(path, declaration, views, is_fetching=context.is_fetching)
 
 
 def _sequence_key(path: str) -> tuple[int, str]:

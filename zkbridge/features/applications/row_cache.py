@@ -208,8 +208,8 @@ class RowCache:
                 rows.append(row)
                 yield
         except Exception:
-            warning = _FAILED_WARNING
-            if not self._has_logged_failure:
+            warning = "" if context.is_fetching else _FAILED_WARNING
+            if warning and not self._has_logged_failure:
                 self._has_logged_failure = True
                 logger.exception("The declaration of %s raised an error while listing rows.", self.declaration.title)
         subtree_prefix = path + "/"

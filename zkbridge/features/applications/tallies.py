@@ -196,8 +196,9 @@ class Tallies:
                     sum(result.values())  # Raises unless all values are numbers.
                     counts = result
                 except Exception:
-                    self._failures.log_exception(declaration)
-                    tally.failed.add(counted_path)
+                    if not context.is_fetching:
+                        self._failures.log_exception(declaration)
+                        tally.failed.add(counted_path)
         if context.has_rejected_data or not self._fits_in_tally(tally, counts):
             tally.rejected.add(counted_path)
             counts = {}

@@ -327,6 +327,24 @@ def test_failing_declaration_is_logged_once_and_does_not_affect_other_applicatio
     assert "Acme" in caplog.records[0].message
 
 
+@pytest.mark.parametrize(("data", "state", "log_count"), [(b"name: a", "detected", 0), (b"name, a", "unknown", 1)])
+def test_error_is_logged_only_if_it_recurs_with_the_full_data(
+    caplog: pytest.LogCaptureFixture, data: bytes, state: str, log_count: int
+) -> None:
+    def read(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus:
+        return ApplicationStatus([(matches[0], root["config"].data.decode().split(": ")[1])])
+
+    tree = build_tree(("/a/acme/1", A, b""))
+    put_znode(tree, "/a/config", Znode(mzxid=5, data=data[:2], data_length=len(data)))
+    detector = ApplicationDetector(tree, declarations=(Declaration("Acme", "acme/.+", "membership", read),))
+    detector.rescan()
+    detector.refresh(0.0)
+    assert (detector.next_fetches(0.0, 10), caplog.records) == (["/a/config"], [])
+    detector.on_full_data("/a/config", 5, data)
+    detector.refresh(1.0)
+    assert ([group.state for group in detector.groups()], len(caplog.records)) == ([state], log_count)
+
+
 def test_malformed_solr_collection_does_not_hide_the_overseer() -> None:
     tree = build_tree(("/solr/live_nodes/a", A, b""), ("/solr/overseer_elect/leader", A, b""))
     put_znode(tree, "/solr/collections/c/state.json", Znode(data=b'{"c":1}', data_length=7))
