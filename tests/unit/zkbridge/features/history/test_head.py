@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
@@ -208,3 +209,30 @@ def test_gap_keeps_a_loss_of_access() -> None:
     tree.apply({"/a": Znode(1, 1, is_unreadable=True), "/b": None}, 7)
     assert [(row.name, row.access, row.zxid) for row in head.reset()] == [("a", "lost", 7)]
     assert head.take_corrections(7) == []
+
+
+def test_corrections_create_parents_first_and_delete_them_last() -> None:
+    tree = Tree()
+    tree.apply({"/": Znode()})
+    head = Head(tree, lambda path: False)
+    paths = ["/a", "/a/x", "/a/x/deep"]
+    tree.apply({path: Znode(1, 1) for path in paths})
+    assert [(row.kind, join(row.parent, row.name)) for row in head.take_corrections(1)] == [
+        ("created", path) for path in paths
+    ]
+    tree.apply(dict.fromkeys(reversed(paths)))
+    assert [(row.kind, join(row.parent, row.name)) for row in head.take_corrections(2)] == [
+        ("deleted", path) for path in reversed(paths)
+    ]
+
+
+@pytest.mark.parametrize(("reply_zxid", "mzxid", "last_row_zxid"), [(12, 11, 10), (11, 12, 10), (10, 11, 12)])
+def test_correction_precedes_neither_the_reply_nor_its_write_nor_an_earlier_row(
+    reply_zxid: int, mzxid: int, last_row_zxid: int
+) -> None:
+    tree = Tree()
+    tree.apply({"/": Znode(), "/a": Znode(1, 1), "/b": Znode(2, 2)})
+    head = Head(tree, lambda path: False)
+    tree.apply({"/a": Znode(1, mzxid), "/b": None})
+    head.note_event(Row(last_row_zxid, 0, 0, "deleted", "/", "b"))
+    assert [(row.name, row.zxid) for row in head.take_corrections(reply_zxid)] == [("a", 12)]
