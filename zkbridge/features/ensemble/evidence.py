@@ -1,6 +1,9 @@
 """Rank the evidence about each server, and derive its role. No other module interprets a failed probe.
 
-From strongest to weakest:
+A *probe* asks one server for its *mode*, such as 'leader', and is repeated in *rounds*. A *role* is what Zooscope
+concludes and shows. A *commit test* opens a session on a server, which succeeds only if a quorum commits it.
+
+The evidence is, from strongest to weakest:
 
 1. The server's own reply. The exceptions are a leader that has not noticed yet that it was replaced, and a server that
    has just resumed from a pause.
@@ -9,7 +12,17 @@ From strongest to weakest:
 3. A refused connection at an address where the server used to answer, as long as another server still answers.
 4. A timeout, a reset or a TLS error. The server is then unreachable from Zooscope, and its role is unknown.
 
-A single timeout is ignored.
+A single timeout is ignored, because a pause for garbage collection can cause it.
+
+For example, server 1 leads, server 2 follows, and server 3 stops answering Zooscope:
+
+    Server 3's probes    Other evidence                                  Role of server 3
+    one timeout                                                          following, as before
+    more timeouts        none yet                                        unknown (rule 4)
+    more timeouts        15 s later, server 1 still counts 2 followers   following (rule 2)
+    more timeouts        server 1 has twice counted only 1 follower      down (rule 2)
+    refused              servers 1 and 2 answer                          down (rule 3)
+    refused              servers 1 and 2 refuse too                      unknown, since a closed tunnel looks the same
 """
 
 from __future__ import annotations
@@ -44,7 +57,8 @@ OUTDATED_ROLE_MS = 3_000
 STALLED_PROBE_COUNT = 2
 RECENT_COMMIT_MS = 2_500
 
-# Frequent reads look like stalled writes. If the test passes, the sign is ignored for this long.
+# Frequent reads look like stalled writes. If the commit test passes, waiting requests cause no other test for this
+# long.
 STALL_RETEST_INTERVAL_MS = 30_000
 
 # A test that timed out leaves a session behind. It also leaves a request that advances the zxid as soon as the ensemble
@@ -123,7 +137,11 @@ class ServerRecord:
         return self.resumed_at is not None and self.probe.sent_at - self.resumed_at < OUTDATED_ROLE_MS
 
     def add_probe(self, probe: Probe, *, is_stopped: bool) -> Ms | None:
-        """Record a probe. If it shows that the server has applied a commit, return a time before that commit."""
+        """Record a probe. If it shows that the server has applied a commit, return a time before that commit.
+
+        For example, a probe that was sent at second 1 returned the zxid 7, and this one returns 8. The result is second
+        1. ``is_stopped`` means that the process is known to be paused or dead, so that even one timeout counts.
+        """
         previous, self.latest = self.latest, probe
         self.silent_since = None if probe.mode else self.silent_since or probe.sent_at
         if not probe.mode and probe.failure == "timeout" and previous.mode and not is_stopped:
@@ -243,7 +261,11 @@ class Evidence:
                 record.failed_tests = [*record.failed_tests, test.started_at][:2]
 
     def add_leader_report(self, synced_followers: int, roles: Mapping[str, Role], at: Ms, slowdown: float) -> None:
-        """Compare the leader's count of its followers with the current ``roles`` of the voters."""
+        """Compare the leader's count of its followers with the current ``roles`` of the voters.
+
+        The leader reports a number, but no names. Take five voters, of which 4 and 5 do not answer Zooscope. A count of
+        4 shows that both follow, and a repeated count of 2 that neither does. A count of 3 decides nothing.
+        """
         silent = [server_id for server_id in roles if not self.servers[server_id].probe.mode]
         missing = len(roles) - 1 - sum(role in NOT_SERVING_ROLES for role in roles.values()) - synced_followers
         previous = self._get_report(at)
@@ -290,7 +312,11 @@ class Evidence:
         return [record.probe.member for record in serving] if is_in_doubt else []
 
     def cannot_commit(self, server_id: str) -> bool:
-        """Return whether commit tests keep timing out on a server although it answers probes."""
+        """Return whether commit tests keep timing out on a server although it answers probes.
+
+        That takes two failed tests, or only one if the leader is known to be gone. The server must also have answered a
+        probe since the deciding test began. Otherwise, Zooscope may only have lost its way to that server.
+        """
         record = self.servers[server_id]
         leader = self.servers.get(self.last_leader)
         is_leader_gone = self.is_stopped(self.last_leader) or (leader is not None and leader.is_refusing)
@@ -302,7 +328,11 @@ class Evidence:
         return bool(self.processes.get(server_id, ServerProcess()).fault)
 
     def leader_counts(self, server_id: str, now: Ms) -> bool | None:
-        """Return whether the leader counts a server that does not answer as a follower, or None if that is unknown."""
+        """Return whether the leader counts a server that does not answer as a follower, or None if that is unknown.
+
+        A leader needs time to notice a failure. If a server hangs at second 0, a report from second 5 that still counts
+        it proves nothing, but one from second 20 does.
+        """
         record = self.servers[server_id]
         report = self._get_report(now)
         if report is None or server_id not in report.counts or record.silent_since is None:
@@ -374,6 +404,13 @@ class Evidence:
 
         Such a leader is either unreachable, or it runs with ``leaderServes=no`` and answers every four-letter word
         like a server that is looking for a leader (Leader.lead does not call setZooKeeperServer).
+
+        In these examples, servers 1 and 2 say that they follow, and a commit has succeeded since:
+
+        - They are in the known epoch, and server 3 led that epoch. It still leads, whether or not it answers.
+        - They are in a new epoch, and server 3 is the only other voter. It has won the election.
+        - They are in a new epoch, server 3 is silent, and servers 4 and 5 are looking. If this ensemble's leaders have
+          answered as leaders before, server 3 leads. Otherwise, any of the three may, so the result is ''.
         """
         voters = {server_id: self.servers[server_id] for server_id in self.rule.voters}
         followers = [record for record in voters.values() if record.probe.mode == "follower"]
