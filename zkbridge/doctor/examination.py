@@ -15,6 +15,7 @@ from msgspec.structs import replace
 from zkbridge.bridge import Features
 from zkbridge.common.clusters import Cluster
 from zkbridge.features.health.applications import APPLICATION, APPLICATION_UNREADABLE
+from zkbridge.features.health.check import format_path
 from zkbridge.features.health.quorum import DATA_LOSS
 from zkbridge.features.health.report import INTERNAL_ERROR_REASON
 from zkbridge.features.health.scan_commands import SCAN_TITLES, create_scanners
@@ -23,7 +24,7 @@ from zkbridge.model.hidden import PathFilter
 from zkbridge.model.limits import ServerLimits
 from zkbridge.model.text import format_list
 from zkbridge.protocol.base import CommandError, ErrorInfo
-from zkbridge.protocol.groups import Group
+from zkbridge.protocol.groups import Group, format_application
 from zkbridge.protocol.problems import CheckName, Health, ScanName, SkippedChecks
 from zkbridge.runtime.clock import Clock
 from zkbridge.runtime.connection import Connection, ConnectionConfig
@@ -123,9 +124,10 @@ class Doctor:
         await _wait_until(lambda: state.is_steady(self._clock()), SERVER_TIMEOUT_MS)
         detector = self._features.applications.detector
         await _wait_until(lambda: detector.is_settled, APPLICATION_TIMEOUT_MS)
-        if detector.undecided_groups:
+        deadline_ms = self._clock() + CONFIRMATION_TIMEOUT_MS
+        if detector.can_decide_by(deadline_ms):
             self._on_progress("Checking whether an application's fault lasts", 0, 0)
-            await _wait_until(lambda: not detector.undecided_groups, CONFIRMATION_TIMEOUT_MS)
+            await _wait_until(lambda: not detector.can_decide_by(deadline_ms), CONFIRMATION_TIMEOUT_MS)
         await _wait_until(lambda: not detector.has_elections, ELECTION_TIMEOUT_MS)
         await self._health.finish_indexing()
         self._health.evaluate(self._clock())
@@ -186,10 +188,20 @@ def _skip_comparisons(health: Health) -> Health:
 
 def _list_unchecked_applications(health: Health, groups: Iterable[Group]) -> Health:
     """List the ``application`` check as skipped rather than passed, because znodes never prove that one works."""
-    layouts = sorted({group.layout for group in groups if group.state == "detected"})
-    if not layouts:
+    layouts = set()
+    reasons = []
+    for group in groups:
+        if group.state == "detected":
+            layouts.add(group.layout)
+        elif group.state == "changing":
+            name = format_application(group.product, group.path, format_path)
+            reasons.append(f"{name} is changing, which becomes a problem only if it lasts. {group.message}")
+    if layouts:
+        reasons.append(
+            f"ZooKeeper does not show whether an application works. Detected: {format_list(sorted(layouts))}."
+        )
+    if not reasons:
         return health
-    reason = f"ZooKeeper does not show whether an application works. Detected: {format_list(layouts)}."
-    skipped = SkippedChecks(reason, [CheckName(APPLICATION.id, APPLICATION.title)])
+    skipped = [SkippedChecks(reason, [CheckName(APPLICATION.id, APPLICATION.title)]) for reason in reasons]
     passed = [name for name in health.passed if name.check != APPLICATION.id]
-    return replace(health, passed=passed, skipped=[*health.skipped, skipped])
+    return replace(health, passed=passed, skipped=[*health.skipped, *skipped])

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Set
 from typing import NamedTuple
 from urllib.parse import unquote
 
@@ -34,6 +34,9 @@ MAX_DELAY_MS = 3_600_000
 # ClickHouse's default distributed_ddl_task_timeout, after which the client that sent the query gets an error.
 MAX_DDL_MS = 180_000
 MAX_DROP_MS = 60_000
+# DROP TABLE deactivates a replica at once, but deletes its znodes only after
+# database_atomic_delay_before_drop_table_sec, which is eight minutes by default.
+MAX_DELAYED_DROP_MS = 600_000
 
 # Longer names are left out of statements, because a remedy that is shortened could name something else.
 _MAX_LITERAL_CHARS = 140
@@ -166,6 +169,14 @@ class Finding(NamedTuple):
         return self.since + self.fault.delay_ms
 
 
+class DegradedTable(NamedTuple):
+    """A table shard with inactive replicas."""
+
+    path: Path
+    inactive_servers: tuple[str, ...]
+    is_read_only: bool
+
+
 class DdlEntry(NamedTuple):
     query: str
     host_count: int
@@ -230,6 +241,10 @@ def _check_table(marker: ZnodeView) -> Finding | None:
     return Finding(NO_REPLICAS, marker.znode.ctime, table.path)
 
 
+def _is_inactive(replica: ZnodeView) -> bool:
+    return replica["is_active"].is_absent and not replica["host"].is_absent
+
+
 def _is_read_only(replicas: ZnodeView) -> bool:
     """Return whether a table is known to have no active replica, and is not being dropped."""
     views = [replicas[name] for name in replicas.names]
@@ -254,7 +269,7 @@ def _read_ddl_entry(entry: ZnodeView) -> DdlEntry | None:
     return DdlEntry(query.replace("\\n", " ").replace("\\'", "'"), len(host_ids), unfinished, has_started)
 
 
-# Counters. A key is a `Finding`, or a pair of a kind and a name.
+# Counters. A key is a `Finding`, a `DegradedTable`, or a pair of a kind and a name.
 
 
 def _count_replica(replica: ZnodeView) -> Counter[object]:
@@ -263,11 +278,11 @@ def _count_replica(replica: ZnodeView) -> Counter[object]:
     uuid = re.search(UUID, table)
     keys: list[object] = [("table", uuid[0] if uuid else table), *_check_replica(replica)]
     if replica["is_active"]:
-        keys.append(("active", ""))
+        keys.append(("active", replica.name))
         for name in ("log_pointer", "queue", "parts", "columns"):
             replica[name].require(since=replica["is_active"].znode.ctime)
         replica["metadata"].require()  # Older versions have it only for the table.
-    elif replica["is_active"].is_absent and not replica["host"].is_absent:
+    elif _is_inactive(replica):
         keys.append(("inactive", replica.name))
     return Counter(keys)
 
@@ -277,12 +292,14 @@ def _count_table(marker: ZnodeView) -> dict[object, int]:
         return {finding: 1}
     if marker.name != "replicas":
         return {}
-    if _is_read_only(marker):
-        return {("read-only", marker.parent.path): 1}
+    inactive_servers = tuple(name for name in marker.names if _is_inactive(marker[name]))
+    table = DegradedTable(marker.parent.path, inactive_servers, _is_read_only(marker))
+    if table.is_read_only:
+        return {table: 1}
     active_since = find_oldest(marker[name]["is_active"] for name in marker.names)
     for name in ("metadata", "columns", "log", "blocks", "block_numbers"):
         marker.parent[name].require(is_owner_active=bool(marker.child_count), since=active_since)
-    return {}
+    return {table: 1} if inactive_servers else {}
 
 
 def _count_ddl_entry(view: ZnodeView) -> dict[object, int]:
@@ -416,36 +433,78 @@ def _describe_finding(root: ZnodeView, finding: Finding) -> ApplicationProblem:
     return ApplicationProblem(message, fault.remedy.format_map(fields), key=fault.key, after_ms=finding.due_at)
 
 
-def _read(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
-    totals = root.totals
-    if not totals:
-        return None
-    counts: dict[str, dict[str, int]] = {"table": {}, "active": {}, "inactive": {}, "read-only": {}, "ddl": {}}
-    findings: dict[Fault, list[Finding]] = {}
-    for key, count in totals.items():
-        if isinstance(key, Finding):
-            findings.setdefault(key.fault, []).append(key)
-        else:
-            kind, name = key
-            counts[kind][name] = count
+def _describe_inactive_replicas(
+    root: ZnodeView, tables: list[DegradedTable], inactive_counts: Mapping[str, int], active_servers: Set[str]
+) -> list[ApplicationProblem]:
+    """Report the inactive replicas of each server, and the tables that have no active replica.
+
+    If a replica's server is active for other tables, the table may just have been dropped. The znodes do not tell, so
+    that is a transition for `MAX_DELAYED_DROP_MS`.
+    """
+    reported_counts = Counter(inactive_counts)
+    read_only = []
+    maybe_dropped = []
+    for table in sorted(tables):
+        name = _get_table_name(root, table.path)
+        running_servers = [server for server in table.inactive_servers if server in active_servers]
+        if running_servers and not root["tables"][name].has_lasted("inactive", MAX_DELAYED_DROP_MS):
+            maybe_dropped.append(name)
+            reported_counts.subtract(running_servers)
+        elif table.is_read_only:
+            read_only.append(name)
     problems = [
         ApplicationProblem(
             f"{format_count(count, 'replica')} of {server} {'is' if count == 1 else 'are'} not active.",
             _INACTIVE_REMEDY,
             subjects=[server],
         )
-        for server, count in sorted(counts["inactive"].items())
+        for server, count in sorted(reported_counts.items())
+        if count > 0
     ]
-    if read_only := sorted(_get_table_name(root, path) for path in counts["read-only"]):
-        subject = f"{'table' if len(read_only) == 1 else 'tables'} {format_names(read_only)}"
-        problems.append(ApplicationProblem(f"No replica of {subject} accepts writes.", _INACTIVE_REMEDY, "critical"))
+    if read_only:
+        message = f"No replica of {_format_tables(read_only)} accepts writes."
+        problems.append(ApplicationProblem(message, _INACTIVE_REMEDY, "critical"))
+    if maybe_dropped:
+        message = f"A running server's replica of {_format_tables(maybe_dropped)} is not active."
+        problems.append(
+            ApplicationProblem(
+                message,
+                _INACTIVE_REMEDY,
+                after_ms=root.now_ms + MAX_DELAYED_DROP_MS,
+                transition=f"{message} It may have been dropped, or be read-only.",
+                subjects=maybe_dropped,
+            )
+        )
+    return problems
+
+
+def _format_tables(names: list[str]) -> str:
+    return f"{'table' if len(names) == 1 else 'tables'} {format_names(names)}"
+
+
+def _read(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
+    totals = root.totals
+    if not totals:
+        return None
+    counts: dict[str, dict[str, int]] = {"table": {}, "active": {}, "inactive": {}, "ddl": {}}
+    findings: dict[Fault, list[Finding]] = {}
+    degraded_tables: list[DegradedTable] = []
+    for key, count in totals.items():
+        if isinstance(key, Finding):
+            findings.setdefault(key.fault, []).append(key)
+        elif isinstance(key, DegradedTable):
+            degraded_tables.append(key)
+        else:
+            kind, name = key
+            counts[kind][name] = count
+    problems = _describe_inactive_replicas(root, degraded_tables, counts["inactive"], counts["active"].keys())
     # A remedy has room for one statement, so only the oldest finding of each kind is reported. The tables have all.
     problems[:0] = [_describe_finding(root, min(findings[fault])) for fault in sorted(findings)]
     # Each match is '…/replicas/SERVER/is_active'. The first znode of each server represents that server.
     servers = {znode.path.split("/")[-2]: znode for znode in reversed(matches)}
     # Tables can be anywhere in the tree, so there may always be others.
     tables = format_count(len(counts["table"]), "table")
-    replicas = format_count(counts["active"].get("", 0), "active replica")
+    replicas = format_count(sum(counts["active"].values()), "active replica")
     return ApplicationStatus(
         [(znode, name) for name, znode in sorted(servers.items())],
         message=f"Found {tables} with {replicas}.",

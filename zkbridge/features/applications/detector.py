@@ -316,6 +316,10 @@ class ApplicationDetector:
         """The paths of the groups that had a fault at first sight, which may be old or may be about to end."""
         return self._builder.undecided_groups
 
+    def can_decide_by(self, time_ms: Ms) -> bool:
+        """Return whether waiting until ``time_ms`` can turn a fault of the `undecided_groups` into a problem."""
+        return not self._builder.list_due(time_ms).isdisjoint(self.undecided_groups)
+
     @property
     def pending_groups(self) -> Set[str]:
         """The paths of the groups whose evaluation was postponed."""

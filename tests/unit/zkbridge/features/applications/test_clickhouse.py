@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
 from tests.unit.zkbridge.features.applications.cases import (
@@ -13,8 +15,14 @@ from tests.unit.zkbridge.features.applications.cases import (
 )
 from tests.unit.zkbridge.features.applications.support import build_tree
 from tests.unit.zkbridge.features.applications.tables import Application
-from tests.unit.zkbridge.features.health.simulated_servers import SimulatedServers
-from zkbridge.features.applications.clickhouse import MAX_DDL_MS, MAX_DELAY_MS, MAX_DROP_MS, quote_string
+from tests.unit.zkbridge.features.health.simulated_servers import SimulatedServers, persist_health
+from zkbridge.features.applications.clickhouse import (
+    MAX_DDL_MS,
+    MAX_DELAY_MS,
+    MAX_DELAYED_DROP_MS,
+    MAX_DROP_MS,
+    quote_string,
+)
 from zkbridge.features.applications.declarations import MAX_LISTED_ZNODES
 from zkbridge.features.applications.detector import ApplicationDetector
 from zkbridge.features.notifications.messages import build_notification
@@ -178,3 +186,52 @@ async def test_ddl_queue_shows_the_first_unfinished_entry_of_each_host_even_with
 )
 def test_names_in_statements_are_quoted(name: str, literal: str) -> None:
     assert quote_string(name) == literal
+
+
+THREE_TABLES: Layout = {
+    path.replace("hits", table): znode for table in ("hits", "old", "older") for path, znode in HEALTHY.items()
+}
+
+
+def deactivate(table: str, servers: str = "ab") -> dict[str, bytes | None]:
+    return {f"/ch/tables/01/{table}/replicas/{server}/is_active": None for server in servers}
+
+
+def test_table_that_may_have_been_dropped_is_named_at_once_and_has_its_own_ten_minutes() -> None:
+    clickhouse = Application("/ch", THREE_TABLES)
+    inject(clickhouse, deactivate("older"))
+    assert (clickhouse.group.state, "01/older" in clickhouse.group.message) == ("changing", True)
+    clickhouse.now += MAX_DELAYED_DROP_MS - 60_000
+    inject(clickhouse, deactivate("hits"))
+    assert clickhouse.group.state == "changing"
+    clickhouse.now += 60_000
+    critical, *warnings = clickhouse.advance(1_000).group.problems
+    assert (critical.severity, "01/older" in critical.message, "01/hits" in critical.message) == (
+        "critical",
+        True,
+        False,
+    )
+    assert [warning.subjects for warning in warnings] == [["a"], ["b"]]
+
+
+def test_dead_server_is_reported_at_once_beside_a_dropped_table() -> None:
+    clickhouse = Application("/ch", THREE_TABLES)
+    inject(clickhouse, deactivate("old") | deactivate("hits", "b") | deactivate("older", "b"))
+    assert [(problem.severity, problem.subjects) for problem in clickhouse.group.problems] == [("warning", ["b"])]
+
+
+async def test_restart_keeps_the_problem_of_a_read_only_table_open(tmp_path: Path) -> None:
+    first, second = SimulatedServers(), SimulatedServers()
+    for servers in (first, second):
+        servers.now = first.now
+        for path, (owner, data) in THREE_TABLES.items():
+            if path not in deactivate("old"):
+                servers.put(path, data, owner)
+        servers.features.applications.detector.rescan()
+        async with persist_health(servers, tmp_path):
+            for _ in range(35):
+                servers.run(1, 20_000)
+                if servers is second:
+                    assert servers.find("application").resolved_at is None
+            assert servers.outcome("application") == "critical"
+    assert second.find("application").since == first.find("application").since
