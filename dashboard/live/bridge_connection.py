@@ -55,7 +55,7 @@ STABLE_CONNECTION_SECONDS = 1.0
 # A bridge that has been up for less than this is on probation: it is used only if no established bridge responds.
 # Without this rule, a crash-looping bridge whose clock is behind would appear to be the oldest, and would take over
 # after each restart.
-PROBATION_MS: Ms = 60_000.0
+PROBATION_MS: float = 60_000.0
 
 LOG_REPEAT_INTERVAL_SECONDS = 600.0
 

@@ -136,7 +136,7 @@ class Hub:
         self._call_queue = WorkQueue(MAX_RUNNING_CALLS, MAX_WAITING_CALLS)
         self._cache: dict[str, CachedTopic] = {}
         self._bridge_hello = Hello("", cluster.title, 0)  # A placeholder until the first connection.
-        self._clock_offset_ms: Ms = 0
+        self._clock_offset_ms: float = 0
         self._remote_browser_count = 0  # Browsers on other web processes.
         self._bridge_state_since_ms = self.now_ms()
 

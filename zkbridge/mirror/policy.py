@@ -27,15 +27,15 @@ from zkbridge.protocol.status import MANY_CHILDREN, TREE_TOO_LARGE
 MIN_RETRY_DELAY_SECONDS = 60.0
 MAX_RETRY_DELAY_SECONDS = 86_400.0
 # Earlier refusals are forgotten once the tree has been mirrored for this long.
-STABLE_MS: Ms = 600_000.0
+STABLE_MS: float = 600_000.0
 
 # The Stat of a parent with too many children is read this often. The first read also waits this long, so this is the
 # minimum delay between giving up on that parent and the next attempt to mirror the tree.
-PARENT_POLL_MS: Ms = 10_000.0
+PARENT_POLL_MS: float = 10_000.0
 
 # A job counts as running for this long after its latest request.
-JOB_IDLE_MS: Ms = 10_000.0
-MAX_JOB_DELAY_MS: Ms = 300_000.0
+JOB_IDLE_MS: float = 10_000.0
+MAX_JOB_DELAY_MS: float = 300_000.0
 
 _CONFIGURED = ErrorInfo(
     "configured", "This cluster is configured to read znodes on demand.", "Turn off 'on_demand' to mirror the tree."
@@ -205,7 +205,7 @@ class MirrorPolicy:
             self.state = State.DUE
             self._stop_mirroring()
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         self._since += step_ms
         self._job_step_at += step_ms
 
@@ -213,7 +213,7 @@ class MirrorPolicy:
     def _yields_to_job(self) -> bool:
         return self._is_recent(self._job_step_at, JOB_IDLE_MS) and self._is_recent(self._since, MAX_JOB_DELAY_MS)
 
-    def _is_recent(self, at: Ms, period_ms: Ms) -> bool:
+    def _is_recent(self, at: Ms, period_ms: float) -> bool:
         return 0 <= self._clock() - at < period_ms  # Setting the clock back must not prolong a wait.
 
     def _enter(self, state: State, reason: ErrorInfo | None, long_list: LongList | None = None) -> None:

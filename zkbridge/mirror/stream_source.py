@@ -211,7 +211,7 @@ class StreamSource:
             return states
         return {path: None if znode is None else self.with_true_kind(path, znode) for path, znode in states.items()}
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         self._caught_up_at = shift(self._caught_up_at, step_ms)
         self._announced_at = shift(self._announced_at, step_ms)
         self._unapplied_times = deque(at + step_ms for at in self._unapplied_times)

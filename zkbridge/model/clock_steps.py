@@ -17,13 +17,13 @@ Time = TypeVar("Time", Ms, Ms | None)
 StructT = TypeVar("StructT", bound=msgspec.Struct)
 
 
-def shift(at: Time, step_ms: Ms) -> Time:
+def shift(at: Time, step_ms: float) -> Time:
     return at + step_ms if at else at
 
 
-def shift_values(times: Mapping[Key, Ms], step_ms: Ms) -> dict[Key, Ms]:
+def shift_values(times: Mapping[Key, Ms], step_ms: float) -> dict[Key, Ms]:
     return {key: shift(at, step_ms) for key, at in times.items()}
 
 
-def shift_fields(struct: StructT, step_ms: Ms, *names: str) -> StructT:
+def shift_fields(struct: StructT, step_ms: float, *names: str) -> StructT:
     return msgspec.structs.replace(struct, **{name: shift(getattr(struct, name), step_ms) for name in names})

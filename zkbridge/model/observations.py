@@ -201,7 +201,7 @@ class Probe(msgspec.Struct, frozen=True):
     def sent_at(self) -> Ms:
         return self.at - self.duration_ms
 
-    def shift(self, step_ms: Ms) -> Probe:
+    def shift(self, step_ms: float) -> Probe:
         """Return the probe with its times on a clock that is ``step_ms`` ahead."""
         if not step_ms:
             return self
@@ -328,7 +328,7 @@ class ServerMetricsReport(msgspec.Struct, frozen=True):
     # How many times longer than usual the next report will take. Multiply any limit on this report's age by it.
     slowdown: float = 1.0
 
-    def shift(self, step_ms: Ms) -> ServerMetricsReport:
+    def shift(self, step_ms: float) -> ServerMetricsReport:
         """Return the report with its times on a clock that is ``step_ms`` ahead."""
         report = shift_fields(self, step_ms, "at", "serving_since", "leading_since")
         return msgspec.structs.replace(report, settings=self.settings and shift_fields(self.settings, step_ms, "at"))

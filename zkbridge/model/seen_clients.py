@@ -30,7 +30,7 @@ class QueueActivity(msgspec.Struct, omit_defaults=True):
     reads_since: Ms = 0  # The time of the latest create, watch event or connection.
     read_count: int = 0  # The number of reads since `reads_since`.
     last_read_at: Ms = 0  # 0 if there has been no read since the last create.
-    max_read_interval_ms: Ms = 0
+    max_read_interval_ms: float = 0
     # The number of predecessors that the client has listed, minus those that it knows to be deleted; -1 if unknown.
     predecessor_count: int = -1
     # Whether the client has set a watch on a sibling since its last listing.

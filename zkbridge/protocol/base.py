@@ -12,7 +12,10 @@ import msgspec
 from msgspec import Meta
 
 Ms = float
-"""Unix time in milliseconds on the bridge's clock."""
+"""A point in time, in milliseconds: Unix time on the bridge's clock, unless it comes from a monotonic clock.
+
+A duration is a plain number, whose name ends in ``_ms``.
+"""
 
 Hex = str
 """A 64-bit number, such as a zxid or session ID, as a ``0x…`` string. JavaScript rounds numbers above 2**53."""

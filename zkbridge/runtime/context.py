@@ -80,7 +80,7 @@ class Context:
     topics: TopicRegistry = field(default_factory=TopicRegistry, init=False)
     event_observed: Signal[[Event]] = field(default_factory=Signal, init=False)
     session: SessionStatus = field(init=False)
-    clock_steps_ms: Ms = field(default=0, init=False)
+    clock_steps_ms: float = field(default=0, init=False)
 
     def __post_init__(self) -> None:
         self.session = SessionStatus("connecting", self.started_at)
@@ -93,7 +93,7 @@ class Context:
         """Convert the current time to a clock that never steps. Use it for timers whose times nobody sees."""
         return now_ms - self.clock_steps_ms
 
-    def _on_clock_step(self, step_ms: Ms) -> None:
+    def _on_clock_step(self, step_ms: float) -> None:
         self.clock_steps_ms += step_ms
 
     def _on_session(self, status: SessionStatus, now_ms: Ms) -> None:

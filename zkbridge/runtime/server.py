@@ -207,7 +207,7 @@ class StreamServer:
         task.add_done_callback(self._calls.discard)
         return task
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         self._last_tick_ms = shift(self._last_tick_ms, step_ms)
         self._responsive_since = shift(self._responsive_since, step_ms)
 

@@ -85,7 +85,7 @@ class WatchReader:
         self._cache_ms = MIN_CACHE_MS
         self._refresh_task: asyncio.Task[WatchListing] | None = None
 
-    async def get_listing(self, max_age_ms: Ms | None = None) -> WatchListing:
+    async def get_listing(self, max_age_ms: float | None = None) -> WatchListing:
         """Return the cached listing if it is recent enough. Otherwise start a query, or join the one in progress."""
         latest = self._latest
         max_age_ms = self._cache_ms if max_age_ms is None else max_age_ms

@@ -22,7 +22,7 @@ GENERIC_LOCKS = frozenset(recipe for recipe in RECIPES if recipe.kind == "lock")
 class NewContenders:
     """Track the contenders of generic locks until they have existed for ``wait_ms``."""
 
-    def __init__(self, tree: TreeReader, matches: MatchIndex, wait_ms: Ms) -> None:
+    def __init__(self, tree: TreeReader, matches: MatchIndex, wait_ms: float) -> None:
         self.wait_ms = wait_ms
         self._tree = tree
         self._matches = matches

@@ -53,7 +53,7 @@ class Deadlines:
         self._deadlines = deadlines
         return result
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         for subject, (due_at, paused_at) in self._deadlines.items():
             self._deadlines[subject] = _Deadline(shift(due_at, step_ms), shift(paused_at, step_ms))
 

@@ -94,7 +94,7 @@ class ApplicationDetector:
         declarations: tuple[Declaration, ...] = DECLARATIONS,
         cpu_clock: Callable[[], float] | None = None,
         hidden: PathFilter = NO_FILTER,
-        lock_wait_ms: Ms = 0,
+        lock_wait_ms: float = 0,
         to_monotonic: Callable[[Ms], Ms] = lambda now: now,
         failures: FailureLog | None = None,
     ) -> None:
@@ -181,7 +181,7 @@ class ApplicationDetector:
         self._revoked.update(revocation.unreadable)
         self._evaluated_at.clear()
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         self._builder.on_clock_step(step_ms)
         self.required_znodes.on_clock_step(step_ms)
         self._dirty.update(self._groups)  # The ages of their znodes have changed.
@@ -336,7 +336,7 @@ class ApplicationDetector:
         """Return whether there is a generic lock at ``path``, none of whose contenders has lasted yet."""
         return path not in self._monitored_paths and self._new_contenders.are_alone_at(path)
 
-    def get_detection_delay_ms(self, path: str) -> Ms:
+    def get_detection_delay_ms(self, path: str) -> float:
         """Return how long the group at ``path`` had to exist before it was reported."""
         has_waited = path not in self._monitored_paths and self.get_declaration(path) in GENERIC_LOCKS
         return self._new_contenders.wait_ms if has_waited else 0
@@ -544,7 +544,7 @@ class ApplicationDetector:
             return not self._matches.get(path) or self._is_brief_lock(path)
         return not _has_several_sessions(group)
 
-    def _get_retention_ms(self, path: str) -> Ms:
+    def _get_retention_ms(self, path: str) -> float:
         if self.get_detection_delay_ms(path) and path not in self._retained_locks:
             return LOCK_RETENTION_MS
         return EMPTY_RETENTION_MS if self._groups[path].kind else UNRECOGNIZED_RETENTION_MS

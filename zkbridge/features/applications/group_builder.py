@@ -245,7 +245,7 @@ class GroupBuilder:
         state = _get_state(group, is_partial=bool(skip_reason), is_changing=bool(transitions))
         return msgspec.structs.replace(group, state=state)
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         self._electing_since = shift_values(self._electing_since, step_ms)
         self._faults = {path: shift_values(faults, step_ms) for path, faults in self._faults.items()}
         for path, roles in self._roles.items():

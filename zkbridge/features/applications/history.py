@@ -511,7 +511,7 @@ class GroupHistory:
                 if history.is_lock and _has_long_term(history.terms, stopped_at):
                     self._detector.retain_lock(path)
 
-    def _on_clock_step(self, step_ms: Ms) -> None:
+    def _on_clock_step(self, step_ms: float) -> None:
         self._changed_since = shift(self._changed_since, step_ms)
         self._observed_since = shift(self._observed_since, step_ms)
         self._started_at = shift(self._started_at, step_ms)

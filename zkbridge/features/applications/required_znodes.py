@@ -121,11 +121,11 @@ class RequiredZnodes:
             after_ms=min(missing.values()) + MAX_ABSENCE_MS,
         )
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         for application, missing in self._missing.items():
             self._missing[application] = _shift(missing, step_ms)
         self._version += 1
 
 
-def _shift(missing: _Missing, step_ms: Ms) -> _Missing:
+def _shift(missing: _Missing, step_ms: float) -> _Missing:
     return {counted: shift_values(paths, step_ms) for counted, paths in missing.items()}

@@ -59,7 +59,7 @@ class Role(NamedTuple):
         is_repeating = takeovers.count(name) >= _MIN_TAKEOVERS_OF_ONE or len(takeovers) >= count + _MIN_EXCESS_TAKEOVERS
         return role._replace(takeovers=takeovers, is_repeating=is_repeating)
 
-    def shift(self, step_ms: Ms) -> Role:
+    def shift(self, step_ms: float) -> Role:
         return self._replace(
             changed_at=self.changed_at + step_ms, first_changed_at=shift(self.first_changed_at, step_ms)
         )

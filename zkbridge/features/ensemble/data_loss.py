@@ -240,7 +240,7 @@ class DataLossTracker:
             detail = evidence[0].lower() + evidence[1:]
             self._context.event_observed.send(Event("data-lost", now_ms, "tree", earliest, detail=detail))
 
-    def _on_clock_step(self, step_ms: Ms) -> None:
+    def _on_clock_step(self, step_ms: float) -> None:
         self._expiring_since = shift(self._expiring_since, step_ms)
         self._last_live_at = shift(self._last_live_at, step_ms)
         if self.current is not None:  # `_report` compares these times.

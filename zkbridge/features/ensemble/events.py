@@ -77,7 +77,7 @@ class EnsembleEvents:
             self._failures.setdefault(subject, event)
             self._last_failing_at.setdefault(subject, max(event.earliest or 0, observed_until_ms - MIN_INTERRUPTION_MS))
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         self._failing_since = shift_values(self._failing_since, step_ms)
         self._last_failing_at = shift_values(self._last_failing_at, step_ms)
 

@@ -175,7 +175,7 @@ class ServerRecord:
         self.stalled_probe_count = self.stalled_probe_count + 1 if is_waiting else 0
         return reply.sent_at if reply is previous and progress > 0 else None
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         is_latest_answered = self.reply is self.latest
         self.probe = self.probe.shift(step_ms)
         self.latest = self.latest.shift(step_ms)
@@ -361,7 +361,7 @@ class Evidence:
         self.last_leader = leader or self.last_leader
         return roles
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         for record in self.servers.values():
             record.on_clock_step(step_ms)
         self.committed_at = shift(self.committed_at, step_ms)

@@ -343,7 +343,7 @@ class EnsembleFeature:
             self.roles_changed.send(role_changes, now_ms)
         self.changed.send()
 
-    def _on_clock_step(self, step_ms: Ms) -> None:
+    def _on_clock_step(self, step_ms: float) -> None:
         self.state.on_clock_step(step_ms)
         self.restart_plan.on_clock_step(step_ms)
         self.change_rates.on_clock_step(step_ms)

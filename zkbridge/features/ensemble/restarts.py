@@ -85,7 +85,7 @@ class RestartDetector:
         if previous is not None and _is_new_process(previous, report, has_rejoined=has_rejoined):
             self._on_restart(report.server, report.serving_since, True)
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         self._reports = {server: report.shift(step_ms) for server, report in self._reports.items()}
         for sighting in self._sightings.values():
             sighting.probe = sighting.probe.shift(step_ms)

@@ -127,7 +127,7 @@ class RestartPlan:
         self.value = self._advance(progress, ensemble, now)
         return self.value.ended_at is not None
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         if self.value is not None and self.value.ended_at is None:
             servers = {
                 key: shift_fields(entry, step_ms, "down_at", "up_at") for key, entry in self.value.servers.items()

@@ -79,7 +79,7 @@ class ServerDetails:
             },
         )
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         self._details = {server: report.shift(step_ms) for server, report in self._details.items()}
         self.leader_history.on_clock_step(step_ms)
 

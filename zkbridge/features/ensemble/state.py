@@ -66,7 +66,7 @@ class Outage(msgspec.Struct, frozen=True):
     lost_at: Ms | None = None
     last_lost_at: Ms = 0
 
-    def shift(self, step_ms: Ms) -> Outage:
+    def shift(self, step_ms: float) -> Outage:
         return shift_fields(self, step_ms, "since", "earliest", "lost_at", "last_lost_at")
 
 
@@ -347,7 +347,7 @@ class EnsembleState:
             return "it was removed from the ensemble" if self.has_probes else ""
         return self._explain_role(server_id, now) or _LEADER_LOSS_REASONS.get(self.role(server_id), "")
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         self.evidence.on_clock_step(step_ms)
         self.outage = self.outage and self.outage.shift(step_ms)
         self.quorum_regained_at = shift(self.quorum_regained_at, step_ms)

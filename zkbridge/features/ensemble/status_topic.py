@@ -38,7 +38,7 @@ class ChangeRates:
         counts = [self._counts.get(bucket, 0) for bucket in range(second - RATE_WINDOW_SECONDS, second)]
         return counts if any(counts) else []
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         self._counts = {second + round(step_ms / 1000): count for second, count in self._counts.items()}
 
 

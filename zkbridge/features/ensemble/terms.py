@@ -41,7 +41,7 @@ class Election:
     earliest: Ms | None = None
     loss_bounds: tuple[Ms, Ms] | None = None
     is_measured: bool = False
-    clock_steps_ms: Ms = 0
+    clock_steps_ms: float = 0
 
 
 class LeaderHistory:
@@ -148,7 +148,7 @@ class LeaderHistory:
     def list_records(self) -> dict[str, Record[LeaderTerm]]:
         return {str(number): Record(term.until, term) for number, term in self.terms.items()}
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         self._last_seen_at = shift(self._last_seen_at, step_ms)
         self._loss = self._loss and self._loss.shift(step_ms)
         if self.election is not None:

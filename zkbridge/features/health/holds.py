@@ -42,6 +42,6 @@ class RecoveryHolds:
                 return replace(result, hold_reason=NOT_COMPARED_REASON)
         return result
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         self._last_separate_at_ms = shift(self._last_separate_at_ms, step_ms)
         self._scans.replicas_agreed_at_ms = shift(self._scans.replicas_agreed_at_ms, step_ms)

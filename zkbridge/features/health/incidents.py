@@ -134,7 +134,7 @@ class IncidentLog:
         latest = [incident for incident in incidents if incident.id not in excess]
         return Incidents(latest, has_more=len(latest) < len(incidents))
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         """Move the start of the open incidents, so that they end with their true duration."""
         for key in self._open.values():
             self._store(_shift(self._incidents[key], step_ms))
@@ -187,5 +187,5 @@ def _sort_newest_first(incidents: Iterable[Incident]) -> list[Incident]:
     return sorted(incidents, key=lambda incident: incident.since, reverse=True)
 
 
-def _shift(incident: Incident, step_ms: Ms) -> Incident:
+def _shift(incident: Incident, step_ms: float) -> Incident:
     return shift_fields(incident, step_ms, "since") if incident.until is None else incident

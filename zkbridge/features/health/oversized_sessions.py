@@ -83,7 +83,7 @@ class OversizedSessionMonitor:
             for result in self._tree_monitor.evaluate(now_ms)
         ]
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         self._sessions = {key: _shift(session, step_ms) for key, session in self._sessions.items()}
 
     def _extend(self, result: CheckResult, now_ms: Ms) -> CheckResult:
@@ -136,5 +136,5 @@ class OversizedSessionMonitor:
         return msgspec.structs.replace(problem, snippet=f"-Djute.maxbuffer={session.size_bytes}")
 
 
-def _shift(session: OversizedSession, step_ms: Ms) -> OversizedSession:
+def _shift(session: OversizedSession, step_ms: float) -> OversizedSession:
     return shift_fields(session, step_ms, "at_ms")

@@ -98,7 +98,7 @@ class ProblemTrends:
         samples = self._samples.get(problem_id, ())
         return ProblemTrend([at_ms for at_ms, _ in samples], [value for _, value in samples])
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         for key, samples in self._samples.items():
             self._samples[key] = deque(((at + step_ms, value) for at, value in samples), MAX_TREND_SAMPLES)
 

@@ -79,9 +79,9 @@ class RestartMonitor:
         )
         yield CheckResult(FREQUENT_RESTARTS, [problem])
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         self._restarts = deque((_shift(item, step_ms) for item in self._restarts), MAX_REMEMBERED_RESTARTS)
 
 
-def _shift(restart: Restart, step_ms: Ms) -> Restart:
+def _shift(restart: Restart, step_ms: float) -> Restart:
     return shift_fields(restart, step_ms, "at")

@@ -144,7 +144,7 @@ class ServerReports:
             unchecked_subjects=unchecked,
         )
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         self.latest = {server: report.shift(step_ms) for server, report in self.latest.items()}
         self.metrics = {server: report.shift(step_ms) for server, report in self.metrics.items()}
 

@@ -203,7 +203,7 @@ class ServerResourcesMonitor:
             problems = _check_certificate(CLIENT_CERTIFICATE_EXPIRY, ZOOSCOPE, self._client_certificate, now_ms)
             yield CheckResult(CLIENT_CERTIFICATE_EXPIRY, problems)
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         for server in self._servers.values():
             if server.directory is not None:
                 server.directory.baseline_at_ms += step_ms

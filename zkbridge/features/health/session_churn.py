@@ -75,7 +75,7 @@ class _ExpiryCounter:
         baseline = (self._counts.total() - recent) / BASELINE_MINUTES
         return recent if recent >= max(MIN_BURST_SESSIONS, BURST_FACTOR * baseline) else 0
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         self._own_until_ms = shift(self._own_until_ms, step_ms)
         self._counts = Counter({second + round(step_ms / 1000): count for second, count in self._counts.items()})
 
@@ -145,7 +145,7 @@ class SessionChurnMonitor:
         else:
             yield CheckResult(SESSION_EXPIRIES, skip_reason=skip_reason)
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         self._expiries_in_metrics.on_clock_step(step_ms)
         self._expiries_in_transactions.on_clock_step(step_ms)
         self._sampled_until_ms = shift(self._sampled_until_ms, step_ms)

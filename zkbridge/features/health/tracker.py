@@ -165,7 +165,7 @@ class ProblemTracker:
             self._incidents.resolve(problem)
         return resolved
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         for entry in self._entries.values():
             entry.problem = _shift(entry.problem, step_ms)
             entry.worse_since_ms = shift(entry.worse_since_ms, step_ms)
@@ -294,5 +294,5 @@ def _mark_unconfirmed(entry: _Entry, result: CheckResult | None, now_ms: Ms) -> 
     return problem.state == "pending"
 
 
-def _shift(problem: Problem, step_ms: Ms) -> Problem:
+def _shift(problem: Problem, step_ms: float) -> Problem:
     return shift_fields(problem, step_ms, "since", "resolved_at", "unconfirmed_since", "closes_at")

@@ -33,7 +33,7 @@ JOIN_INTERVAL_SECONDS = 1.0
 MAX_RELOADING_INTERVALS = 3
 
 # How long a bridge that was not sending waits for an outcome. This covers its startup and a change of leader.
-MAX_WAIT_MS: Ms = 10_000.0
+MAX_WAIT_MS: float = 10_000.0
 
 CREATOR_ONLY_ACL = (AclEntry("auth", "", "cdrwa"),)
 

@@ -121,7 +121,7 @@ class Notifier:
             }
             outbox.update(problems_by_id, wanted, is_standby, now_ms)
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         self._started_at_ms = shift(self._started_at_ms, step_ms)
         for outbox in self.outboxes.values():
             outbox.on_clock_step(step_ms)

@@ -43,10 +43,10 @@ LOGIN_RETRY_DELAY_SECONDS = 300.0
 
 # Resolutions outlive their problems, so these limits bound what a broken receiver can accumulate.
 MAX_WAITING_RESOLUTIONS = 1_000
-REJECTED_RETENTION_MS: Ms = 24 * 3_600_000.0
+REJECTED_RETENTION_MS: float = 24 * 3_600_000.0
 
 # How long a standby bridge keeps a resolution, in case the sender has failed without the election showing it yet.
-STANDBY_RETENTION_MS: Ms = 60_000.0
+STANDBY_RETENTION_MS: float = 60_000.0
 
 
 class Alert(msgspec.Struct, frozen=True):
@@ -71,7 +71,7 @@ class Alert(msgspec.Struct, frozen=True):
     rejections: int = 0
     is_firing_owed: bool = False
 
-    def shift(self, step_ms: Ms) -> Alert:
+    def shift(self, step_ms: float) -> Alert:
         firing = shift_fields(self.firing, step_ms, "since", "at")
         resolution = self.resolution and shift_fields(self.resolution, step_ms, "since", "at")
         return replace(self, firing=firing, resolution=resolution)
@@ -165,7 +165,7 @@ class Outbox:
             async with asyncio.timeout(seconds):
                 await self._wake.wait()
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         for name, alert in self.alerts.items():
             self.alerts[name] = alert.shift(step_ms)
         self.changed.send()

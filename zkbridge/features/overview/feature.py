@@ -66,7 +66,7 @@ class OverviewFeature:
         if removed_count or now_ms - self._diagram.listed_watches.at < WATCH_LIST_TTL_MS + _REFRESH_MARGIN_MS:
             self.diagram_aged.send()
 
-    def _on_clock_step(self, step_ms: Ms) -> None:
+    def _on_clock_step(self, step_ms: float) -> None:
         for group_slots in self.slots:
             group_slots.on_clock_step(step_ms)
         self._diagram.listed_watches = shift_fields(self._diagram.listed_watches, step_ms, "at")

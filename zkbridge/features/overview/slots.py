@@ -151,7 +151,7 @@ class GroupSlots:
             self.dismiss(member_id)
         return bool(removed)
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         for slot in self.slots.values():
             slot.departed_at = shift(slot.departed_at, step_ms)
 

@@ -307,7 +307,7 @@ class SessionRegistry:
             elif transaction.closes_session:
                 self._handle_closure(transaction, now)
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         for tracked in self.sessions.values():
             tracked.since = shift(tracked.since, step_ms)
             tracked.last_seen_at = shift(tracked.last_seen_at, step_ms)

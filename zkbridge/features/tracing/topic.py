@@ -123,7 +123,7 @@ class TracingTopic:
     def on_revocation(self, now_ms: Ms) -> None:
         self._acls_known_since = now_ms
 
-    def on_clock_step(self, step_ms: Ms) -> None:
+    def on_clock_step(self, step_ms: float) -> None:
         """Withhold the earlier requests if the clock was set back, because they would seem to follow a revocation."""
         if step_ms < 0:
             for path in {step.path for client in self.clients.values() for step in client.steps if step.path}:

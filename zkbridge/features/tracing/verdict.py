@@ -15,23 +15,23 @@ from typing import NamedTuple
 
 from zkbridge.model.seen_clients import ClientTrace, QueueActivity
 from zkbridge.model.znode import name_of, parent_of
-from zkbridge.protocol.base import Ms, Path
+from zkbridge.protocol.base import Path
 from zkbridge.protocol.tracing import ElectionVerdict
 from zkbridge.protocol.znodes import get_sequence_number
 
 # If a client makes no request about the election for this long, assume that it has set all its watches. Idle time is
 # measured up to the client's latest packet, usually a ping, so it does not grow while the client is paused.
-SETTLE_MS: Ms = 2_500
+SETTLE_MS: float = 2_500
 
 # If a client is idle for this long after reconnecting, assume that it will not delete its stale znode.
-CLEANUP_TIMEOUT_MS: Ms = 1_000
+CLEANUP_TIMEOUT_MS: float = 1_000
 
 # If a client is idle for this long, assume that it is not waiting on purpose. Deliberate delays are usually 10 s or
 # less. `_may_check_again` allows more time for a client that has made long pauses before.
-IDLE_TIMEOUT_MS: Ms = 11_000
+IDLE_TIMEOUT_MS: float = 11_000
 
 # The longest interval between checks that still counts as polling.
-MAX_POLL_INTERVAL_MS: Ms = 30_000
+MAX_POLL_INTERVAL_MS: float = 30_000
 
 # Matches the znode names that the recipes of Curator and kazoo generate. Clients that use these names are never
 # reported as wrong. Some of the recipes, such as semaphores, correctly wait for a znode other than the predecessor. The
@@ -392,7 +392,7 @@ def _describe_takeover(activity: QueueActivity) -> str:
     return f"Took over when {name_of(activity.deleted_sibling)} was deleted, without listing the candidates again"
 
 
-def _is_busy(client: ClientTrace, activity: QueueActivity, settle_ms: Ms = SETTLE_MS) -> bool:
+def _is_busy(client: ClientTrace, activity: QueueActivity, settle_ms: float = SETTLE_MS) -> bool:
     """Return whether the client has pending requests in the election, or was active within ``settle_ms``."""
     return bool(activity.pending_requests) or client.last_seen - activity.last_activity_at < settle_ms
 

@@ -214,6 +214,6 @@ class ZnodesFeature:
         for parent in self._children.expire_deleted(now_ms):
             self._versions.invalidate(parent)
 
-    def _on_clock_step(self, step_ms: Ms) -> None:
+    def _on_clock_step(self, step_ms: float) -> None:
         self._children.reset()  # The tombstones expire by their time of deletion.
         self._versions.invalidate_all()
