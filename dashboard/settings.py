@@ -95,17 +95,17 @@ if OIDC:
     SOCIALACCOUNT_LOGIN_ON_GET = True
     SOCIALACCOUNT_PROVIDERS = {"openid_connect": {"OAUTH_PKCE_ENABLED": True, "APPS": [OIDC]}}
 MIDDLEWARE = [
-    "dashboard.core.middleware.security_middleware",
-    "dashboard.core.middleware.csp_middleware",
-    "dashboard.core.middleware.default_headers_middleware",
-    "dashboard.core.middleware.health_check_middleware",
-    "dashboard.core.middleware.common_middleware",
-    "dashboard.core.middleware.method_not_allowed_middleware",
-    "dashboard.core.middleware.body_limit_middleware",
-    "dashboard.core.middleware.session_middleware",
+    "dashboard.middleware.security_middleware",
+    "dashboard.middleware.csp_middleware",
+    "dashboard.middleware.default_headers_middleware",
+    "dashboard.middleware.health_check_middleware",
+    "dashboard.middleware.common_middleware",
+    "dashboard.middleware.method_not_allowed_middleware",
+    "dashboard.middleware.body_limit_middleware",
+    "dashboard.middleware.session_middleware",
     "dashboard.core.csrf.CsrfMiddleware",
-    "dashboard.core.middleware.authentication_middleware",
-    *(["dashboard.core.middleware.proxy_auth_middleware"] if REMOTE_USER else []),
+    "dashboard.middleware.authentication_middleware",
+    *(["dashboard.middleware.proxy_auth_middleware"] if REMOTE_USER else []),
     *(["allauth.account.middleware.AccountMiddleware"] if OIDC else []),
 ]
 # These look for the names of Django's own classes. tests/unit/dashboard/pages/test_pages.py tests each protection.

@@ -55,7 +55,7 @@ WEB_LAYERS = (
     "dashboard.web_settings",
     "dashboard.asgi",
     "dashboard.urls",
-    "dashboard.core.middleware",
+    "dashboard.middleware",
     "dashboard.pages",
     "dashboard.api",
     "dashboard.jobs",

@@ -101,7 +101,7 @@ async def browser(
     settings.PROXIES = addresses.parse_networks(PROXY)
     settings.REMOTE_PASSWORD = "of the:proxy"  # noqa: S105
     settings.ROLES = {ADMINS: "admin", "zk-team": "operator", STAFF: "viewer"}
-    settings.MIDDLEWARE = [*settings.MIDDLEWARE, "dashboard.core.middleware.proxy_auth_middleware"]
+    settings.MIDDLEWARE = [*settings.MIDDLEWARE, "dashboard.middleware.proxy_auth_middleware"]
     settings.AUTHENTICATION_BACKENDS = [*settings.AUTHENTICATION_BACKENDS, "dashboard.accounts.sso.ProxyBackend"]
     monkeypatch.setattr(asgi, "django_application", get_asgi_application())
     hub = Hub(Cluster("here", socket=str(tmp_path / "no-bridge")))
