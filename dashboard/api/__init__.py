@@ -1,6 +1,8 @@
 """The REST API, with one module per resource.
 
 The OpenAPI document is served at /api/openapi.json and rendered at /api/docs.
+
+`routing` declares the endpoints, and `actions` checks, audits and forwards a write to the bridge.
 """
 
 import functools

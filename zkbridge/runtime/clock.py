@@ -42,7 +42,7 @@ class Clock:
     def __call__(self) -> Ms:
         return self._read_monotonic() + self._offset_ms
 
-    def synchronize(self) -> Ms:
+    def synchronize(self) -> float:
         """Adopt the system's time. Return the step, which is negative if the clock was set back, or 0."""
         # The process can be paused between two readings, which must not look like a step.
         before, wall, after = self(), self._read_wall(), self()

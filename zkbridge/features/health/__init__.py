@@ -1,1 +1,16 @@
-"""Health checks, which warn before the ensemble fails."""
+"""Health checks, which warn before the ensemble fails.
+
+`feature` runs the monitors, each of which evaluates some of the checks that `check` declares:
+
+- The servers: `quorum`, `restarts`, `server_faults`, `server_resources` and `server_configuration`. They use
+  `server_reports`, `server_names`, `load_source` and the table in `releases`.
+- The tree: `tree_monitor` evaluates `tree_checks` with `tree_index`, `quotas`, `growth` and `oversized_sessions`.
+- The clients and Zooscope itself: `applications`, `credentials`, `session_churn` and `zooscope`.
+- The users' rules: `rules`, `rule_kinds`, `rule_base` and `occurrences`.
+- The scans on request: `scan_commands` starts them, and `scans` holds the results of `acls`, `replica_scan` and
+  `replicas`.
+
+`thresholds` and `trend` turn measurements into severities and forecasts. `tracker` follows each resulting problem from
+pending to resolved, and `holds` keeps it open while a recovery is unproven. `incidents` and `silences` are stored
+beside the problems, and `report` combines everything into what users see.
+"""
