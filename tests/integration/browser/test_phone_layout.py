@@ -39,6 +39,7 @@ def test_table_values_do_not_overlap_labels_on_phone(
 ) -> None:
     page = open_page(operator_state, viewport=PHONE_VIEWPORT)
     page.tab.goto(demo.base_url + "/tokens")
+    page.tab.get_by_label("Custom").check()
     page.find("[name=name]").fill("pages")
     page.find("[value='znode.create']").check()
     page.find(".pages-form button[type=submit]").click()
@@ -49,7 +50,7 @@ def test_table_values_do_not_overlap_labels_on_phone(
     page.tab.evaluate("""() => document.querySelector('[data-label=Expires]').prepend('expired ')""")
     assert page.tab.evaluate(FIND_LABEL_OVERLAPS_SCRIPT) == []
     page.tab.goto(demo.base_url + "/audit")
-    expect(page.find(".audit-table small").first).to_contain_text("API token")
+    expect(page.find(".audit-table [data-label=User]").first).to_contain_text("API token")
     assert page.tab.evaluate(FIND_LABEL_OVERLAPS_SCRIPT) == []
     assert page.tab.evaluate("document.documentElement.scrollWidth") <= PHONE_VIEWPORT["width"]
     nav_labels = page.find(".top-bar .nav a").all_text_contents()
