@@ -117,8 +117,9 @@ _ALL_DELETIONS = f"""all_deletions AS NOT MATERIALIZED (
 )"""
 
 # Lists the deletions that belong to a recursive deletion of the znode's parent. ZooKeeper has no such operation, so
-# they differ from the work of a queue's consumer only in that the parent loses its children quickly. The recursive
-# deletion is taken to begin when the parent had the most children, less one for each `RECURSIVE_STEP_MS` since then.
+# they differ from the work of a queue's consumer only in that the parent loses its children quickly. Each possible
+# start gets a score: the number of children at that time, minus one for each `RECURSIVE_STEP_MS` until the parent's
+# deletion. The highest score wins. A parent that is deleted again and again is left out, because that is routine.
 #
 # For example, a queue holds 20 items, and loses them within 0.1 s. Its consumer deleted another item 0.6 s earlier.
 # Going back to that deletion would gain one child and cost three. An item that arrives during the 0.1 s costs only one.
@@ -126,6 +127,7 @@ _CREATE_RECURSIVE_DELETIONS = f"""
 CREATE OR REPLACE TEMP TABLE recursive_deletions AS WITH {_COMMON_TABLES}, {_ALL_DELETIONS}, parents AS MATERIALIZED (
     SELECT parent_hash: path_hash, end_key: key, end_ms: time_ms, period: time_ms // {ROUTINE_PERIOD_MS}
     FROM all_deletions WHERE path_hash IN (SELECT DISTINCT parent_hash FROM all_deletions)
+    QUALIFY count(*) OVER (PARTITION BY path_hash) < {ROUTINE_COUNT}
 ), children AS MATERIALIZED (
     SELECT key, time_ms, created_ms, end_key, end_ms FROM (
         FROM all_deletions SEMI JOIN (SELECT parent_hash, period: unnest([period - 1, period]) FROM parents) AS near

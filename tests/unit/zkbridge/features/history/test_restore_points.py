@@ -526,3 +526,14 @@ async def test_retries_are_not_frequent_once_the_user_goes_back_to_before_them(h
     retries = (await history.find("/x", before=hex(history.zxid))).context.groups[0]
     frequent = (await history.find("/x", before=retries.before)).frequent
     assert set(frequent.written) == {f"/x/beat-{number}" for number in range(10)}
+
+
+@pytest.mark.parametrize("cycle_ms", [5_000, 30_000])
+async def test_parent_that_is_routinely_deleted_does_not_hide_a_deletion(history: History, cycle_ms: int) -> None:
+    for number in range(100):
+        history.write("created", "/x/batch", b"")
+        history.write("created", "/x/batch/task", b"")
+        history.delete("/x/batch", "/x/batch/task", pause_ms=cycle_ms)
+        if number == 70:
+            history.delete("/x/a", "/x/b", pause_ms=0)
+    assert [burst.deleted for burst in (await history.find("/x")).bursts if burst.deleted] == [2]
