@@ -214,8 +214,9 @@ SELECT path(parent, name), written, equal FROM (
 """
 
 # Groups the changes from the time $minute until a restore point. Only the order is a guess: first come the groups whose
-# count has risen by the largest factor, so that one bad write precedes a heartbeat that went from 58 to 61 writes. If
-# the history has only just begun, a heartbeat is new too, but it takes longer than most accidents.
+# count has risen by the largest factor, so that one bad write precedes a heartbeat that went from 58 to 61 writes.
+# Among new groups, many changes in a short time come first. The longest come last, because a heartbeat is new too if
+# the history has only just begun.
 _SELECT_CONTEXT = f"""
 WITH {_COMMON_TABLES}, candidates AS NOT MATERIALIZED (
     FROM complete WHERE NOT {IS_EPHEMERAL}
@@ -234,8 +235,9 @@ SELECT path, kind, total: sum(weight) FILTER (is_shown),
     coalesce(sum(weight) FILTER (NOT is_shown AND time_ms >= $minute - {CONTEXT_MS}), 0),
     first_ms: min(time_ms) FILTER (is_shown), first_key: least(min(key) FILTER (is_shown), $first)
 FROM weighted GROUP BY path, kind HAVING total > 0
-ORDER BY (sum(weight) - total) / (total + 1), kind = 'created', (max(time_ms) - first_ms) // {MAX_BURST_PAUSE_MS},
-    first_key, path
+ORDER BY (sum(weight) - total) / (total + 1), kind = 'created',
+    total < {ROUTINE_COUNT} OR max(time_ms) - first_ms > {CONTEXT_MS // 2},
+    (max(time_ms) - first_ms) // {MAX_BURST_PAUSE_MS}, first_key, path
 LIMIT {MAX_CONTEXT_GROUPS + 1}
 """
 

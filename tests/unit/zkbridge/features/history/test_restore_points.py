@@ -537,3 +537,10 @@ async def test_parent_that_is_routinely_deleted_does_not_hide_a_deletion(history
         if number == 70:
             history.delete("/x/a", "/x/b", pause_ms=0)
     assert [burst.deleted for burst in (await history.find("/x")).bursts if burst.deleted] == [2]
+
+
+async def test_context_lists_retries_before_unrelated_single_writes(history: History) -> None:
+    for path in [f"/x/other-{number}" for number in range(12)] + ["/x/a"] * 12 + ["/x/b"]:
+        history.write("data", path, b"")
+        history.running_ms += 1_000
+    assert (await history.find("/x", before=hex(history.zxid))).context.groups[0].path == "/x/a"
