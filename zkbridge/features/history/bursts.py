@@ -3,7 +3,7 @@
 A *series* is changes of one type that are at most `MAX_BURST_PAUSE_MS` apart. Only that type extends it, so that steady
 traffic cannot absorb an accident of another type. A *burst* is the series that begin together. For example:
 
-    10:00 to 11:00  A consumer deletes an item every second.   The first burst.
+    10:00 to 11:00  A consumer deletes sequential znodes.      The first burst.
     10:20:00        A deploy overwrites /a.                    The second burst.
     10:20:01        It deletes /b, and creates /c.             Also the second burst.
 
@@ -17,7 +17,7 @@ from enum import IntEnum, auto
 
 from zkbridge.features.history.messages import UndoableChange
 from zkbridge.model.znode import name_of
-from zkbridge.protocol.history import MAX_BURST_PAUSE_MS
+from zkbridge.protocol.history import CONTEXT_MS, MAX_BURST_PAUSE_MS
 from zkbridge.protocol.znodes import get_sequence_number
 
 
@@ -53,6 +53,12 @@ def split_into_bursts(changes: Iterable[UndoableChange]) -> list[list[UndoableCh
         burst.extend(transaction)
         series[change_type] = burst, transaction[-1].time_ms + MAX_BURST_PAUSE_MS
     return bursts
+
+
+def is_queue_traffic(burst: list[UndoableChange]) -> bool:
+    """Return whether the burst only deletes single sequential znodes, for longer than a review's context covers."""
+    is_long = burst[-1].time_ms - burst[0].time_ms > CONTEXT_MS
+    return is_long and all(_classify(change) is _ChangeType.ITEM_DELETION for change in burst)
 
 
 def _classify(change: UndoableChange) -> _ChangeType:

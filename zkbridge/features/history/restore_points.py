@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime
 from itertools import islice
 
@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from zkbridge.common.abbreviation import abbreviate, escape_invisible
 from zkbridge.features.history import messages
-from zkbridge.features.history.bursts import split_into_bursts
+from zkbridge.features.history.bursts import is_queue_traffic, split_into_bursts
 from zkbridge.features.history.change_ids import find_before, format_change_id, format_position
 from zkbridge.features.history.change_queries import ChangeQueries
 from zkbridge.features.history.messages import (
@@ -117,9 +117,10 @@ class RestorePointCommands:
         if past.first is None:
             return FoundRestorePoint()
         query = ReadUndoable(path, past.time_ms - BURST_SEARCH_MS, past.first)
+        earlier = await self._history.read_undoable(query)
         burst = None
-        for changes in _list_bursts(path, await self._history.read_undoable(query)):
-            if past.time_ms - changes[-1].time_ms <= MAX_BURST_PAUSE_MS:
+        for changes in _list_bursts(path, earlier):
+            if past.time_ms - changes[-1].time_ms <= MAX_BURST_PAUSE_MS and not is_queue_traffic(changes):
                 burst = await self._build_burst(path, changes)
                 break
         zxid, number = past.first
@@ -142,10 +143,10 @@ class RestorePointCommands:
         frequent = await self._find_frequent(path, past.first, since_ms)
         context_query = messages.ReadContext(path, past.first, past.last or past.first, past.time_ms)
         past_context = await self._history.read_context(context_query)
-        if not past.gaps:
-            frequent = _omit_retries(
-                frequent, past_context, [row for row in undone.rows if row.zxid == undone.rows[0].zxid]
-            )
+        if not (past.gaps or past_context.is_truncated or earlier.is_truncated):
+            busy = {group.path for group in past_context.groups if group.kind == "data"}
+            busy |= {change.path for change in earlier.changes if change.routine_count}
+            frequent = _omit_retries(frequent, busy, undone.rows)
         context = await self._build_context(context_query, past_context)
         return FoundRestorePoint(restore_point, frequent=frequent, context=context)
 
@@ -167,10 +168,10 @@ class RestorePointCommands:
             return []
         path, start_ms, end_ms = periods[0]
         end = "now" if end_ms is None else _format_utc(end_ms)
-        others = ", like those of other unreadable periods" if periods[1:] else ""
+        others = " There were other unreadable periods too." if periods[1:] else ""
         return [
             f"{_format_path(path)} was unreadable from {_format_utc(start_ms)} until {end}, so its changes in that "
-            f"period are missing{others}."
+            f"period are missing.{others}"
         ]
 
     def _describe_routine(self, changes: list[UndoableChange]) -> list[str]:
@@ -313,15 +314,16 @@ def _list_bursts(root: Path, result: messages.UndoableChanges) -> list[list[Undo
     return bursts[::-1]
 
 
-def _omit_retries(frequent: FrequentChanges, context: messages.PastContext, first_undone: list[Row]) -> FrequentChanges:
+def _omit_retries(frequent: FrequentChanges, busy: set[Path], undone: Sequence[Row]) -> FrequentChanges:
     """Do not count repeated writes as frequent if the user has chosen the very transaction with which they began.
 
     For example, a deploy retries a bad write to /db twelve times, and the user goes back to before those writes.
     Leaving out the heartbeats must then not leave out /db, or another znode that had been quiet until that point.
+    ``busy`` has the znodes that had not been quiet, such as an offset that is written in batches.
     """
-    quiet = set(frequent.written) - {group.path for group in context.groups if group.kind == "data"}
-    is_chosen = any(row.kind == "data" and join(row.parent, row.name) in quiet for row in first_undone)
-    if context.is_truncated or not is_chosen:
+    quiet = set(frequent.written) - busy
+    first_transaction = (row for row in undone if row.zxid == undone[0].zxid)
+    if not any(row.kind == "data" and join(row.parent, row.name) in quiet for row in first_transaction):
         return frequent
     return replace(frequent, written=[path for path in frequent.written if path not in quiet])
 

@@ -407,6 +407,7 @@ async def test_slow_queue_does_not_absorb_edits_or_another_deletion(history: His
     bursts = (await history.find("/x")).bursts
     assert [(burst.deleted, burst.overwritten) for burst in bursts] == [(1, 0), (0, 1), (0, 1), (120, 0)]
     assert (await history.read(bursts[1].before))["/x/a"] == b"better"
+    assert (await history.find("/x", before=bursts[0].before)).restore_point.burst is None
 
 
 async def test_slow_writers_do_not_absorb_a_deletion(history: History) -> None:
@@ -544,3 +545,12 @@ async def test_context_lists_retries_before_unrelated_single_writes(history: His
         history.write("data", path, b"")
         history.running_ms += 1_000
     assert (await history.find("/x", before=hex(history.zxid))).context.groups[0].path == "/x/a"
+
+
+async def test_offset_that_is_written_in_batches_stays_frequent(history: History) -> None:
+    for _ in range(3):
+        history.running_ms += 90_000
+        first_zxid = history.zxid + 1
+        for _ in range(20):
+            history.write("data", "/x/a", b"")
+    assert (await history.find("/x", before=hex(first_zxid))).frequent.written == ["/x/a"]
