@@ -125,7 +125,7 @@ def _write_context(api: Api, dry_run: Json) -> None:
     for omission in report["context"]["omissions"]:
         note(f"  {localize_times(omission)}")
     if groups:
-        note(f"To undo a line too, use its ID: {format_command(api, dry_run, before='ID')}")
+        note(f"To undo a line too, use its value of --before: {format_command(api, dry_run, before='ID')}")
     note(f"To choose another point: {format_command(api, dry_run, before='', list_bursts=True)}")
 
 

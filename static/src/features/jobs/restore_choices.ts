@@ -65,7 +65,7 @@ export class RestoreChoices {
       ${bursts.map((burst) => this.renderBurst(burst))}
     </fieldset>`;
     const pages = html`<p class="review-pages">
-      ${nextPage && !bursts.length ? "Zooscope found no recent change to undo." : nothing}
+      ${nextPage && !bursts.length ? "No burst of changes began recently." : nothing}
       ${nextPage ? renderLink("Show earlier changes", () => this.listBursts(nextPage)) : nothing}
       ${this.host.parameters.bursts_before ? renderLink("Show the latest changes", () => this.listBursts("")) : nothing}
     </p>`;
