@@ -24,6 +24,7 @@ from tests.unit.zkbridge.features.applications.support import build_tree, start_
 from tests.unit.zkbridge.features.applications.test_states import BY_TITLE, get_group
 from tests.unit.zkbridge.features.health.simulated_servers import LEADERLESS, STATE, SimulatedServers, persist_health
 from zkbridge.features.applications.brief_locks import LOCK_WAIT_MS
+from zkbridge.features.applications.clickhouse import MAX_DELAYED_DROP_MS
 from zkbridge.features.applications.deadlines import RETRY_MS
 from zkbridge.features.applications.detector import ApplicationDetector
 from zkbridge.features.applications.history import UNSTABLE_WINDOW_MS
@@ -98,7 +99,8 @@ SEVERITIES: list[tuple[str, Layout, str]] = [
 @pytest.mark.parametrize(("title", "changes", "state"), SEVERITIES)
 def test_fault_is_critical_only_if_requests_cannot_be_served(title: str, changes: Layout, state: str) -> None:
     case = BY_TITLE[title]
-    assert apply(start_cluster(case), case, changes, 60_000).state == state
+    wait_ms = 60_000 + (MAX_DELAYED_DROP_MS if title == "ClickHouse" else 0)
+    assert apply(start_cluster(case), case, changes, wait_ms).state == state
 
 
 @pytest.mark.parametrize(
@@ -254,11 +256,13 @@ def test_only_a_leadership_that_keeps_changing_is_a_warning(
 def test_silence_does_not_cover_the_failure_of_another_member(title: str, first: Layout, second: Layout) -> None:
     case = BY_TITLE[title]
     servers = start_servers(case)
+    transition_rounds = MAX_DELAYED_DROP_MS // 15_000 + 1 if title == "ClickHouse" else 0
     apply(servers, case, first)
-    servers.run(2, 16_000)
+    servers.run(transition_rounds + 2, 16_000)
     servers.features.health.silence(CreateSilence("Known", servers.find("application").id), servers.now)
     assert servers.find("application").silence
     apply(servers, case, second)
+    servers.run(transition_rounds, 16_000)
     servers.run()
     assert [(problem.severity, problem.silence) for problem in servers.health.problems] == [("warning", None)]
 
