@@ -446,10 +446,17 @@ def _describe_inactive_replicas(
     maybe_dropped = []
     for table in sorted(tables):
         name = _get_table_name(root, table.path)
-        running_servers = [server for server in table.inactive_servers if server in active_servers]
-        if running_servers and not root["tables"][name].has_lasted("inactive", MAX_DELAYED_DROP_MS):
+        znode = root["tables"][name]
+        doubtful_servers = []
+        for server in table.inactive_servers:
+            if server not in active_servers:
+                # If the server returns without this table, the problem must stay open.
+                znode.confirm_fault(f"inactive on {server}")
+            elif not znode.has_lasted(f"inactive on {server}", MAX_DELAYED_DROP_MS):
+                doubtful_servers.append(server)
+        if doubtful_servers:
             maybe_dropped.append(name)
-            reported_counts.subtract(running_servers)
+            reported_counts.subtract(doubtful_servers)
         elif table.is_read_only:
             read_only.append(name)
     problems = [

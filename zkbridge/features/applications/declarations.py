@@ -344,6 +344,10 @@ class ZnodeView:
             context.suspects.add(self.path)
         return has_lasted
 
+    def confirm_fault(self, fault: str) -> None:
+        """Record a fault that is beyond doubt. Until it has a break, `has_lasted` returns True for any duration."""
+        self._context.faults[self.path, fault] = 0
+
     def is_contested(self, role: str, holder: Hashable, name: str, candidate_count: int) -> bool:
         """Record who has a role, and return whether it changes hands so fast that it should count as vacant.
 

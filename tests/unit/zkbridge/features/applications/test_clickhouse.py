@@ -220,6 +220,15 @@ def test_dead_server_is_reported_at_once_beside_a_dropped_table() -> None:
     assert [(problem.severity, problem.subjects) for problem in clickhouse.group.problems] == [("warning", ["b"])]
 
 
+def test_table_stays_critical_if_its_servers_return_without_it() -> None:
+    clickhouse = Application("/ch", THREE_TABLES)
+    inject(clickhouse, deactivate("old") | deactivate("hits") | deactivate("older"))
+    for path in deactivate("hits"):
+        owner, data = THREE_TABLES[path]
+        clickhouse.put(path, data, owner)
+    assert clickhouse.advance(20_000).group.state == "critical"
+
+
 async def test_restart_keeps_the_problem_of_a_read_only_table_open(tmp_path: Path) -> None:
     first, second = SimulatedServers(), SimulatedServers()
     for servers in (first, second):
