@@ -210,7 +210,8 @@ def _format_headline(notification: Notification) -> str:
     rule = "" if notification.alert in BUILT_IN_CHECKS else notification.alert
     source = notification.application or rule
     sentences = escape_invisible(" ".join(message.split())).removesuffix(".").split(". ")
-    if source.casefold() not in sentences[0].casefold():
+    # A long name is already abbreviated, so only its start can be found in the message.
+    if source.partition("…")[0].casefold() not in sentences[0].casefold():
         sentences[0] = f"{escape_invisible(source)}: {sentences[0]}"
     while len(sentences) > 1 and len(". ".join(sentences)) > MAX_HEADLINE_CHARS:
         sentences.pop()

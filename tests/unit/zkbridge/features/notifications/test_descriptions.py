@@ -23,6 +23,10 @@ def test_subject_names_the_cluster_the_source_and_the_problem() -> None:
     )
 
 
+def test_subject_does_not_repeat_an_abbreviated_name() -> None:
+    assert format_subject(application="Dubbo at /a…z", message="Dubbo at /abcxyz: None.").count("Dubbo") == 1
+
+
 def test_long_subject_ends_with_a_whole_sentence() -> None:
     assert format_subject(message=f"{ALERT.message} {'More ' * 50}.") == format_subject()
 
