@@ -196,7 +196,8 @@ def announce_cluster(cluster: str) -> None:
 def warn_if_user_cannot_restore(api: Api, path: str) -> None:
     """Warn before a deletion at ``path`` if the token lacks the permissions of a restore."""
     granted = {grant["permission"] for grant in api.get("/me")["grants"] if covers(grant["prefix"], path)}
-    if not granted >= {"subtree.export", "subtree.import"}:
+    # Without the permission to delete, as on a read-only cluster, the refusal that follows says more.
+    if granted & {"znode.delete", "subtree.delete"} and not granted >= {"subtree.export", "subtree.import"}:
         note("Warning: You cannot undo this deletion yourself. To restore, you and your token need 'manage' there.")
 
 
