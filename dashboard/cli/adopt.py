@@ -71,7 +71,7 @@ def adopt(directory: str, key: str, yes: bool, history_root: Path | None) -> Non
         if not yes:
             confirm("Adopt it?")
         _record(adoption, source, grants, directories)
-    click.echo(f"Restart Zooscope, or the bridge of {cluster.name}, to complete the adoption.")
+    click.echo(f"Restart Zooscope, or the bridge of {cluster.title}, to complete the adoption.")
 
 
 def _find_clusters(
@@ -160,12 +160,12 @@ def _describe_access(adoption: Adoption, cluster: Cluster, grants: Sequence[Gran
     yield "Who would gain access to it:"
     lost = old.list_lost_principals(adoption.new)
     if lost:
-        yield f"  It was recorded with credentials that {cluster.name} does not have: {', '.join(lost)}"
+        yield f"  It was recorded with credentials that {cluster.title} does not have: {', '.join(lost)}"
     elif not old.has_known_settings:
         yield "  It is not known whether it was private, or which credentials it was recorded with."
     yield from (f"  {name}" for name in _list_new_readers(adoption, cluster, bool(lost)) or ["Nobody"])
     if grants:
-        yield f"These grants on {old.key} are copied to {cluster.name} at once:"
+        yield f"These grants on {old.key} are copied to {cluster.title} at once:"
         for grant in grants:
             grantee = f"User {grant.user}" if grant.user else f"Group {grant.group}"
             yield f"  {grantee}: {grant.permission} at {grant.prefix}"
@@ -189,7 +189,7 @@ def _list_new_readers(adoption: Adoption, cluster: Cluster, counts_everyone: boo
     ]
     # A link is for one key, connect string and set of credentials, so it is not among those that opened this state.
     if VIEWERS in groups and groups[VIEWERS].visible([cluster]) and (readers or _has_invite_link(cluster)):
-        readers.append(f"Anyone with an invite link for {cluster.name}")
+        readers.append(f"Anyone with an invite link for {cluster.title}")
     return readers
 
 
