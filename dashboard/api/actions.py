@@ -201,7 +201,7 @@ async def _execute_and_record(
 
 
 def _is_failed_test(result: object) -> bool:
-    """Return whether a command has succeeded only in finding out that its test notification was not delivered."""
+    """Return whether the result reports a test notification that was not delivered."""
     if isinstance(result, RuleTestResult):
         return any(result.deliveries.values())
     return isinstance(result, ReceiverTestResult) and bool(result.error)

@@ -305,7 +305,7 @@ export class RuleDialog extends Dialog {
     const remedy =
       this.view.role === "admin"
         ? html`<a class="link" href=${clusterUrl("/receivers")} target="_blank">Add a receiver</a>`
-        : "An admin can add a receiver under Settings.";
+        : "Ask an admin to add a receiver.";
     return note("unknown", html`<b>Nobody would be alerted.</b> ${cause} ${remedy}`);
   }
 
