@@ -140,16 +140,15 @@ def _run_once(api: Api, endpoint: str, parameters: Json, file: BinaryIO | None) 
             signal.signal(number, handler)
         if job and job["state"] != "done":
             restore_offers.write_continuation(api, job)
-    message = _format_result(job)
     if interrupts:
-        note(message)
+        note(*list_facts(job))
         raise click.Abort
     if job["state"] != "done":
         if is_json() and "report" in job:
             write_json(job)
         elif job.get("report", {}).get("counts", {}).get("conflict"):
             write_differences(job, sys.stderr, PREVIEW_ROWS, only="conflict")
-        raise JobError(message, job)
+        raise JobError("\n".join(list_facts(job)), job)
     return job
 
 
@@ -171,10 +170,10 @@ def _format_result(job: Json) -> str:
 
 
 def list_facts(job: Json) -> list[str]:
-    """Split the message of a finished job into its sentences. A name such as "St. Louis" does not end one."""
-    message = localize_times(job["message"])
-    report = job["report"]
-    paths = [row["path"] for row in (*report["differences"], *report.get("counter_resets", ()))]
+    """Split the result of an ended job into its sentences. A name such as "St. Louis" does not end one."""
+    message = _format_result(job)
+    report = job.get("report", {})
+    paths = [row["path"] for row in (*report.get("differences", ()), *report.get("counter_resets", ()))]
     paths += [value for value in (job["path"], *job["parameters"].values()) if isinstance(value, str)]
     names = {f"/{name}" for path in paths for name in path.split("/") if ". " in name and name in message}
     patterns = [*map(re.escape, sorted(names, key=len, reverse=True)), r"(?<=\.) (?=[A-Z0-9/])"]
