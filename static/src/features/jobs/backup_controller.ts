@@ -9,6 +9,9 @@ import { icon } from "../../ui/icons";
 import { askToListAll, MANY_CHILDREN } from "../../ui/list_all_dialog";
 import "./jobs.css";
 
+export const NO_UNDO_WARNING =
+  "You cannot undo this deletion yourself. Restoring needs the “Manage znodes” permission.";
+
 /** How much of the end of an export file is read. Its last lines either summarize the export or say why it failed. */
 const MAX_TAIL_BYTES = 16_000;
 
@@ -79,7 +82,7 @@ export class BackupController implements ReactiveController {
     if (isOnDemand(view)) return "Deleted znodes cannot be restored, because on-demand mode records no history.";
     const canRestore = this.getPaths().every((path) => services.permissions.paths.allowsRestore(path));
     const warnings = [
-      !canRestore && "You cannot undo this deletion yourself. Restoring needs the “Manage znodes” permission.",
+      !canRestore && NO_UNDO_WARNING,
       view.status?.is_recording_stopped && "The history is not being recorded, so this deletion may not be restorable.",
     ];
     return warnings.filter(Boolean).join(" ");

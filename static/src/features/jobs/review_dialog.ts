@@ -13,6 +13,7 @@ import { Dialog } from "../../ui/dialog";
 import { errorNote, FormController, note, pathHeading, scrollIntoView } from "../../ui/form";
 import { confirmPathField, fileField } from "../../ui/form_fields";
 import { ZnodeSubscription } from "../../ui/topic_controller";
+import { NO_UNDO_WARNING } from "./backup_controller";
 import { resolveDifferencePath } from "./comparison";
 import { describeApplyButton, type JobPhase } from "./dry_run_form";
 import { type FollowUp, JobDialog } from "./job_dialog";
@@ -282,10 +283,13 @@ export class ReviewDialog extends Dialog {
 
   private renderFoldedOptions(): TemplateResult {
     const { operation, parameters, canDelete } = this;
+    // The page does not know the permissions on another cluster.
+    const canUndo = Boolean(parameters.cluster) || this.services.permissions.paths.allowsRestore(this.destination);
     return html`<details class="review-options" @toggle=${({ target }: Event) => scrollIntoView(target as Element)}>
       <summary>Options</summary>
       <fieldset ?disabled=${this.lacksFile}>
         ${renderOptions(operation, parameters, this.choose, { canDelete })} ${this.restore?.renderOptions()}
+        ${parameters.delete_extra && !canUndo ? note("unknown", NO_UNDO_WARNING) : nothing}
       </fieldset>
     </details>`;
   }
