@@ -13,7 +13,7 @@ from dashboard.cli import flags, startup
 from dashboard.cli.options import complete_cluster
 from dashboard.cli.reporting import format_examples
 from dashboard.cli.startup import get_audit_actor
-from zkbridge.common.clusters import select_cluster
+from zkbridge.common.clusters import ConfigError, select_cluster
 
 ROLE = click.Choice(["viewer", "operator", "admin"])
 
@@ -195,7 +195,10 @@ def _resolve_cluster(choice: str) -> str:
     if not choice:
         return ""
     clusters = [cluster for cluster in startup.list_served_clusters() if cluster.zookeeper]
-    return select_cluster(clusters, choice).name if clusters else choice
+    try:
+        return select_cluster(clusters, choice).name if clusters else choice
+    except ConfigError as error:
+        raise ConfigError(f"{error} If you have just added the cluster, restart Zooscope first.") from None
 
 
 def _format_grant(permission: str, path: str, cluster: str) -> str:

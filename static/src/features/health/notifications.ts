@@ -54,7 +54,7 @@ export class Notifications extends AppComponent {
     const notes = items.length ? routes.map(describeRoute) : [];
     const canManage = this.view.role === "admin";
     const link = (label: string) => html`<a class="health-link" href=${clusterUrl("/receivers")}>${label}</a>`;
-    const advice = canManage ? link("Add a receiver") : "An admin can add one under Settings.";
+    const advice = canManage ? link("Add a receiver") : "Ask an admin to add one.";
     const hasReceivers = items.length > 0;
     const emptyNote = html`<p class="health-note">
       No receivers are configured, so no notifications are sent. ${advice}
