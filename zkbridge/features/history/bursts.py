@@ -15,8 +15,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from enum import IntEnum, auto
 
-from zkbridge.features.history.messages import UndoableChange
-from zkbridge.model.znode import name_of
+from zkbridge.features.history.messages import Position, UndoableChange
+from zkbridge.protocol.base import Path
 from zkbridge.protocol.history import CONTEXT_MS, MAX_BURST_PAUSE_MS
 from zkbridge.protocol.znodes import get_sequence_number
 
@@ -30,15 +30,16 @@ class _ChangeType(IntEnum):
     DELETION = auto()
 
 
-def split_into_bursts(changes: Iterable[UndoableChange]) -> list[list[UndoableChange]]:
+def split_into_bursts(changes: list[UndoableChange]) -> list[list[UndoableChange]]:
     """Return the changes of each burst. The changes and the bursts are oldest first."""
     bursts: list[list[UndoableChange]] = []
     # The burst of each type's latest series, and the time until which a change extends that series.
     series: dict[_ChangeType, tuple[list[UndoableChange], int]] = {}
     # Until this time, a new series joins the latest burst.
     joinable_until_ms = 0
+    types = _classify(changes)
     for transaction in _iterate_transactions(changes):
-        change_type = max(map(_classify, transaction))
+        change_type = max(types[change.position] for change in transaction)
         time_ms = transaction[0].time_ms
         burst, open_until_ms = series.get(change_type, ([], -1))
         if time_ms > open_until_ms:
@@ -56,19 +57,31 @@ def split_into_bursts(changes: Iterable[UndoableChange]) -> list[list[UndoableCh
 
 
 def is_queue_traffic(burst: list[UndoableChange]) -> bool:
-    """Return whether the burst only deletes single sequential znodes, for longer than a review's context covers."""
+    """Return whether the burst looks like a consumer's work, and lasts longer than a review's context covers."""
     is_long = burst[-1].time_ms - burst[0].time_ms > CONTEXT_MS
-    return is_long and all(_classify(change) is _ChangeType.ITEM_DELETION for change in burst)
+    return is_long and max(_classify(burst).values()) is _ChangeType.ITEM_DELETION
 
 
-def _classify(change: UndoableChange) -> _ChangeType:
-    if change.kind == "created":
-        return _ChangeType.CREATION
-    if change.kind != "deleted":
-        return _ChangeType.WRITE
-    if change.is_deleted_with_parent or get_sequence_number(name_of(change.path)) is None:
-        return _ChangeType.DELETION
-    return _ChangeType.ITEM_DELETION
+def _classify(changes: list[UndoableChange]) -> dict[Position, _ChangeType]:
+    deleted_with_parent = {change.path for change in changes if change.is_deleted_with_parent}
+
+    def classify(change: UndoableChange) -> _ChangeType:
+        if change.kind != "deleted":
+            return _ChangeType.CREATION if change.kind == "created" else _ChangeType.WRITE
+        item = _find_item(change.path)
+        if item is None or (change.is_deleted_with_parent and item in deleted_with_parent):
+            return _ChangeType.DELETION
+        return _ChangeType.ITEM_DELETION
+
+    return {change.position: classify(change) for change in changes}
+
+
+def _find_item(path: Path) -> Path | None:
+    """Return the nearest sequential znode at or above ``path``. A queue's item can have children."""
+    names = path.split("/")
+    while names and get_sequence_number(names[-1]) is None:
+        names.pop()
+    return "/".join(names) or None
 
 
 def _iterate_transactions(changes: Iterable[UndoableChange]) -> Iterator[list[UndoableChange]]:

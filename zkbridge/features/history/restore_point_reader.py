@@ -213,6 +213,9 @@ SELECT path(parent, name), written, equal FROM (
 ) JOIN pairs USING (key)
 """
 
+# The children of a queue's items count toward the queue. Otherwise, every item would have lines of its own.
+_GROUP_PARENT = r"regexp_replace(parent, '^(.+)/[^/]*[0-9]{10}(/.*)?$', '\1')"
+
 # Groups the changes from the time $minute until a restore point. Only the order is a guess: first come the groups whose
 # count has risen by the largest factor, so that one bad write precedes a heartbeat that went from 58 to 61 writes.
 # Among new groups, many changes in a short time come first. The longest come last, because a heartbeat is new too if
@@ -227,7 +230,7 @@ WITH {_COMMON_TABLES}, candidates AS NOT MATERIALIZED (
     ) AS creation ON candidates.id = creation.id AND key >= created_key WHERE is_ephemeral IS NOT true
     UNION ALL SELECT parent, name, if(is_deleted, 'deleted', 'data'), key, end_ms, 1 FROM archived
 ), weighted AS (
-    SELECT path: if(kind IN ('data', 'acl'), path(parent, name), parent), kind, key, time_ms,
+    SELECT path: if(kind IN ('data', 'acl'), path(parent, name), {_GROUP_PARENT}), kind, key, time_ms,
         weight: if(kind = 'data', greatest(writes, 1), 1), is_shown: time_ms >= $minute
     FROM lasting WHERE key < $first OR kind = 'data'
 )
@@ -237,7 +240,7 @@ SELECT path, kind, total: sum(weight) FILTER (is_shown),
 FROM weighted GROUP BY path, kind HAVING total > 0
 ORDER BY (sum(weight) - total) / (total + 1), kind = 'created',
     total < {ROUTINE_COUNT} OR max(time_ms) - first_ms > {CONTEXT_MS // 2},
-    (max(time_ms) - first_ms) // {MAX_BURST_PAUSE_MS}, first_key, path
+    (max(time_ms) - first_ms) // {MAX_BURST_PAUSE_MS}, kind = 'deleted', first_key, path
 LIMIT {MAX_CONTEXT_GROUPS + 1}
 """
 

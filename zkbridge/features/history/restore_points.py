@@ -306,7 +306,7 @@ def _list_bursts(root: Path, result: messages.UndoableChanges) -> list[list[Undo
     if result.is_truncated:
         since_ms = max(since_ms, result.changes[-1].time_ms)
     bursts = []
-    for changes in split_into_bursts(change for change in reversed(result.changes) if not change.routine_count):
+    for changes in split_into_bursts([change for change in reversed(result.changes) if not change.routine_count]):
         first = changes[0]
         # Before the creation of the root, there is nothing to restore.
         if first.time_ms - since_ms > MAX_BURST_PAUSE_MS and (first.kind, first.path) != ("created", root):

@@ -554,3 +554,22 @@ async def test_offset_that_is_written_in_batches_stays_frequent(history: History
         for _ in range(20):
             history.write("data", "/x/a", b"")
     assert (await history.find("/x", before=hex(first_zxid))).frequent.written == ["/x/a"]
+
+
+async def test_queue_whose_items_have_children_hides_neither_an_edit_nor_its_own_deletion(history: History) -> None:
+    items: list[str] = []
+    history.write("created", "/x/queue", b"")
+    for second in range(180):
+        history.produce(items)
+        history.write("created", f"{items[-1]}/state", b"")
+        if len(items) > 20:
+            history.delete(items[0], f"{items.pop(0)}/state", pause_ms=0)
+        if second == 160:
+            history.write("data", "/x/a", b"wrong")
+        history.running_ms += 1_000
+    lost = ["/x/queue", *items, *(f"{item}/state" for item in items)]
+    history.delete(*lost)
+    burst = (await history.find("/x")).bursts[0]
+    assert set(await history.read(burst.before)) == {*PATHS, *lost}
+    context = (await history.find("/x", before=burst.before)).context
+    assert [group.path for group in context.groups] == ["/x/a", "/x/queue", "/x/queue"]
