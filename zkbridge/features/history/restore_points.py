@@ -65,6 +65,9 @@ MAX_RECHECKED_ZNODES = 2_000
 
 MAX_NAMED_ROUTINE_PATHS = 3
 
+# The kind and the path of a `ChangeGroup`.
+_GroupKey = tuple[str, Path]
+
 TRUNCATED_WARNING = "There are too many changes to list them all. To undo an earlier change, enter a time."
 UNCHECKED_ACLS_WARNING = (
     "This subtree has too many znodes to check them all, so ACL changes may be missing from the list. To undo an ACL "
@@ -144,9 +147,10 @@ class RestorePointCommands:
         context_query = messages.ReadContext(path, past.first, past.last or past.first, past.time_ms)
         past_context = await self._history.read_context(context_query)
         if not (past.gaps or past_context.is_truncated or earlier.is_truncated):
-            busy = {group.path for group in past_context.groups if group.kind == "data"}
-            busy |= {change.path for change in earlier.changes if change.routine_count}
-            frequent = _omit_retries(frequent, busy, undone.rows)
+            repeated = (change for change in earlier.changes if change.routine_count or change.kind == "deleted")
+            ongoing = {_get_group_key(change.kind, change.path) for change in repeated}
+            ongoing |= {(group.kind, group.path) for group in past_context.groups}
+            frequent = _omit_chosen(frequent, ongoing, undone.rows)
         context = await self._build_context(context_query, past_context)
         return FoundRestorePoint(restore_point, frequent=frequent, context=context)
 
@@ -314,18 +318,27 @@ def _list_bursts(root: Path, result: messages.UndoableChanges) -> list[list[Undo
     return bursts[::-1]
 
 
-def _omit_retries(frequent: FrequentChanges, busy: set[Path], undone: Sequence[Row]) -> FrequentChanges:
-    """Do not count repeated writes as frequent if the user has chosen the very transaction with which they began.
+def _omit_chosen(frequent: FrequentChanges, earlier: set[_GroupKey], undone: Sequence[Row]) -> FrequentChanges:
+    """Do not count changes as frequent if the user has chosen the very transaction with which they began.
 
     For example, a deploy retries a bad write to /db twelve times, and the user goes back to before those writes.
-    Leaving out the heartbeats must then not leave out /db, or another znode that had been quiet until that point.
-    ``busy`` has the znodes that had not been quiet, such as an offset that is written in batches.
+    Leaving out the heartbeats must then not leave out /db, or another znode that had been quiet until that point. The
+    same holds for the purge of a queue that had no consumer.
+
+    Args:
+        earlier: The changes that were already going on, such as the writes of an offset that is saved in batches.
     """
-    quiet = set(frequent.written) - busy
     first_transaction = (row for row in undone if row.zxid == undone[0].zxid)
-    if not any(row.kind == "data" and join(row.parent, row.name) in quiet for row in first_transaction):
-        return frequent
-    return replace(frequent, written=[path for path in frequent.written if path not in quiet])
+    begun = {_get_group_key(row.kind, join(row.parent, row.name)) for row in first_transaction} - earlier
+    written = frequent.written
+    if any(("data", path) in begun for path in written):
+        written = [path for path in written if ("data", path) in earlier]
+    siblings = [path for path in frequent.siblings if _get_group_key("deleted", path) not in begun]
+    return replace(frequent, written=written, siblings=siblings)
+
+
+def _get_group_key(kind: str, path: Path) -> _GroupKey:
+    return kind, parent_of(path) if kind in ("created", "deleted") else path
 
 
 def _build_group(group: messages.PastChangeGroup) -> ChangeGroup:

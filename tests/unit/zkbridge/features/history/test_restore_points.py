@@ -377,7 +377,9 @@ async def test_purged_backlog_has_a_row(history: History) -> None:
     items: list[str] = []
     history.run_queue(items, 200, 200)
     history.delete(*reversed(items))
+    history.run_queue([], 200, 20)
     (burst,) = (await history.find("/x")).bursts
+    assert (await history.find("/x", before=burst.before)).frequent.siblings == []
     assert set(await history.read(burst.before)) == {*PATHS, *items}
 
 
