@@ -18,7 +18,7 @@ from urllib.parse import quote
 import click
 
 from dashboard.cli import options, restore_offers
-from dashboard.cli.api import Api, ApiError, Json
+from dashboard.cli.api import CLUSTER_URL_SUFFIX, Api, ApiError, Json
 from dashboard.cli.options import ExportFile, Location, Znode
 from dashboard.cli.output import (
     Table,
@@ -484,6 +484,9 @@ def cp(
         case Znode(cluster, path), Znode(other_cluster, to) if at is None:
             if cluster and not other_cluster:
                 raise click.UsageError("Name the cluster of DESTINATION too.")
+            api = Api(cluster)
+            if not CLUSTER_URL_SUFFIX.search(api.url) and len(api.titles) > 1:
+                raise click.UsageError("Name the cluster of SOURCE too.")
             request = {
                 "path": path,
                 "to": to,
@@ -491,7 +494,7 @@ def cp(
                 "include_changes": include_changes,
                 **live_rules,
             }
-            review_and_run(Api(cluster), "/copy", request, destination)
+            review_and_run(api, "/copy", request, destination)
         case Znode(cluster, path), Znode(other_cluster, to) if cluster == other_cluster and not delete:
             review_restore(Api(cluster), {"path": path, "to": to, "at": at, **rules}, destination)
         case _:

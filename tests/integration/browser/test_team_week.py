@@ -298,7 +298,7 @@ def use_a_token(week: Week) -> None:
 
 def read_the_audit_log(week: Week) -> None:
     admin, terminal = week.admin, Client(week.home)
-    terminal.text("cp /app dev:/copy --yes")  # Only the request's "cluster" field names a cluster.
+    terminal.text("cp production:/app dev:/copy --yes")
     assert re.search(r"operator \(local command line\) .* Production to Dev", terminal.text("audit --last 1"))
     assert "on Production" in terminal.text("users revoke bob write --path /app --cluster production")
     terminal.text("users grant bob write --cluster test", status=2)

@@ -103,6 +103,14 @@ def test_incomplete_result_is_an_error(monkeypatch: pytest.MonkeyPatch, line: st
         assert not zooscope.main(line.split(), standalone_mode=False)
 
 
+def test_copy_needs_the_cluster_of_its_source_if_there_are_several(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("ZOOSCOPE_URL", "http://127.0.0.1:1")
+    monkeypatch.setenv("ZOOSCOPE_TOKEN", "zs_x")
+    monkeypatch.setattr(Api, "titles", {"prod": "Production", "dev": "Dev"})
+    with pytest.raises(click.UsageError, match="SOURCE"):
+        zooscope.main(["cp", "/a", "dev:/a", "-y"], standalone_mode=False)
+
+
 def test_control_characters_are_escaped() -> None:
     assert escape("a\tb\n\x1b[2J\r\x9b\u202e") == "a\tb\n\\x1b[2J\\x0d\\x9b\\u202e"
     output = io.StringIO()
