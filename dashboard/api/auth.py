@@ -90,7 +90,8 @@ async def require_named_cluster(request: ApiRequest) -> None:
 
 def _build_choice_error(code: str, message: str, titles: dict[str, str]) -> RequestError:
     choices = ", ".join(f"{clusters.get_url_prefix(name)}/api for {title}" for name, title in titles.items())
-    return RequestError(errors.make_error(code, message, f"Start the URL's path with {choices}."))
+    hint = f"Start the URL's path with {choices}. With the zooscope command, use --cluster."
+    return RequestError(errors.make_error(code, message, hint))
 
 
 async def _read_large_body(request: HttpRequest, user: SignedInUser) -> None:
