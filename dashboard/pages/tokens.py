@@ -126,6 +126,7 @@ async def _render_page(
         "example_title": titles.get(example_name),
         "rows": rows,
         "permission_groups": _group_permissions(all_permissions),
+        "lacks_manage": not any(name == "subtree.import" for each in all_permissions for name, _ in each.grants),
         "can_have_tokens": api_tokens.can_have_tokens(user),
         "origin": f"{request.scheme}://{request.get_host()}",
         **context,
