@@ -58,7 +58,12 @@ def create_service(url: str, request: dict[str, Any]) -> Any:
         return None
     # Without an asset, messages carry Apprise's name, logo and link.
     asset = apprise.AppriseAsset(
-        app_id="Zooscope", app_desc="Zooscope", app_url=request.get("link", ""), image_url_mask="", image_url_logo=""
+        app_id="Zooscope",
+        app_desc="Zooscope",
+        app_url=request.get("link", ""),
+        image_url_mask="",
+        image_url_logo="",
+        http_redirects=False,  # A redirect to a sign-in page would count as a delivery.
     )
     service = apprise.Apprise.instantiate(url, asset=asset)
     if not isinstance(service, NotifyPagerDuty):

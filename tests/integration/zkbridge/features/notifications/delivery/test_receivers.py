@@ -65,6 +65,13 @@ async def test_webhook_does_not_follow_redirects(receiver: Receiver) -> None:
     assert len(receiver.paths) == 1
 
 
+async def test_chat_service_does_not_follow_redirects(receiver: Receiver) -> None:
+    receiver.responses = [f"{receiver.url}/elsewhere"]
+    chat = receivers.create_receiver(f"{receiver.url.replace('http', 'mmost', 1)}/{'a' * 32}", "chat")
+    assert isinstance(await chat.send(make_notification()), Failure)
+    assert len(receiver.paths) == 1
+
+
 async def test_webhook_gives_up_on_a_stalled_server(receiver: Receiver, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("zkbridge.features.notifications.receivers.WEBHOOK_TIMEOUT_SECONDS", 0.1)
     receiver.responses = ["hang"]
