@@ -190,6 +190,12 @@ class ConnectionStore:
         elif isinstance(change, EditConnection) and change.etag != entries[name].connection.etag:
             message = "This cluster has been edited since you opened this page, so nothing was saved."
             raise CommandError("invalid-state", message, "Reload the page, and make your changes again.")
+        old_title = entries[name].connection.title if name in entries else None
+        if isinstance(change, AddConnection | EditConnection) and change.connection.title != old_title:
+            others = [entry.connection for other, entry in entries.items() if other != name]
+            taken = {label.casefold() for other in others for label in (other.name, other.title)}
+            if change.connection.title.casefold() in taken:
+                raise FieldError("title", "exists", "Another cluster already has this name.", "Choose another name.")
 
     def _read(self) -> str:
         try:

@@ -70,6 +70,15 @@ def edit(store: ConnectionStore, name: str, password: str = "", **fields: Any) -
     store.apply(EditConnection(replace(connection, **fields), password, connection.etag))
 
 
+@pytest.mark.parametrize("title", [PROD.title.upper(), PROD.name])
+def test_cluster_cannot_take_the_title_or_name_of_another(store: ConnectionStore, title: str) -> None:
+    with pytest.raises(CommandError):
+        store.apply(AddConnection(Connection("dev", title, "zk2:2181")))
+    store.apply(AddConnection(Connection("dev", "Dev", "zk2:2181")))
+    with pytest.raises(CommandError):
+        edit(store, "dev", title=title)
+
+
 BY_HAND = """\
 # Our clusters
 [clusters.a]
