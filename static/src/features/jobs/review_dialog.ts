@@ -246,7 +246,8 @@ export class ReviewDialog extends Dialog {
 
   private renderPlan(dryRun: Job, report: Report): TemplateResult {
     const { parameters } = this;
-    const progress = this.isLoading ? this.services.jobs.find(this.runningId)?.message : "";
+    const job = this.services.jobs.find(this.runningId);
+    const progress = this.isLoading && job?.state === "running" ? job.message : "";
     const remarks = progress || [report.remarks, ...(report.inherited_acls ?? [])].join(" ").trim();
     const obstacle = this.isLoading || this.hasOpenQuestion(report) ? null : (dryRun.plan?.obstacle ?? null);
     return html`<p class="review-summary" role="status" aria-busy=${this.isLoading}>
@@ -262,9 +263,12 @@ export class ReviewDialog extends Dialog {
 
   private renderChanges(dryRun: Job, rows: readonly Difference[]): TemplateResult {
     const { restore } = this;
+    // A value that was written just before the restore point may be the bad one, so it says more than an empty parent.
+    const recentPath = dryRun.report?.context?.groups.find(({ kind }) => kind === "data")?.path;
     const row =
       rows.find(({ path, source }) => path === this.selected?.path && source === this.selected.source) ??
       rows.find(({ status, frequent }) => OVERWRITE_STATUSES.has(status) && !frequent) ??
+      rows.find((each) => !each.frequent && resolveDifferencePath(dryRun, each) === recentPath) ??
       rows[0]!;
     const selection: RowSelection = {
       row,
