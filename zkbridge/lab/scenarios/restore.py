@@ -81,7 +81,8 @@ def find_blocking_problem(driver: LabDriver) -> str:
         return f"Server {' and '.join(down)} is not serving requests. Start it, or heal everything."
     broken = [node.name for node in driver.nodes() if node.lab.deleted_znodes]
     if broken:
-        return f"A znode of {broken[0]} was deleted, and the node does not create it again. Reset the lab."
+        deleted = f"Znodes of {len(broken)} nodes were" if broken[1:] else f"A znode of {broken[0]} was"
+        return f"{deleted} deleted, and nodes do not repair themselves. Reset the lab."
     blocking_znodes = driver.nodes("orphaned")
     if blocking_znodes:
         return f"{CHAIN.election} has a candidate that no session owns. Delete it, or reset the lab."
