@@ -239,6 +239,14 @@ class LabDriver:
             return error.code
         return ""
 
+    async def start_server(self, server_id: str) -> None:
+        """Start a server, unless a user has already done so."""
+        try:
+            await self.call("server.start", id=server_id)
+        except CallRefusedError as error:
+            if error.code != "invalid-state":
+                raise
+
     async def create(self, path: Path, data: bytes = b"") -> WriteResult:
         """Create a znode that other clients can only read, and the lab's root if an admin has deleted that."""
         acl = msgspec.to_builtins(READ_ONLY_ACL)

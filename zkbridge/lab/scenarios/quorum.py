@@ -59,7 +59,7 @@ async def _play_four_servers(script: Script) -> None:
 
         script.report(f"Restarting server {second}")
         since = driver.now
-        await driver.call("server.start", id=second)
+        await driver.start_server(second)
         await client.catch_up()
         value = await client.get()
         shows = ("call", "elected", *HANDSHAKE, "log")
@@ -85,7 +85,7 @@ async def _grow_to_four(script: Script) -> tuple[str, list[str]]:
     await script.proceed("Growing the ensemble to 4 servers")
     for server in driver.ensemble().servers.values():
         if "start" in server.actions:
-            await driver.call("server.start", id=server.id)
+            await driver.start_server(server.id)
     await _wait_until_all_serving(driver, 3)
     await driver.call("server.add")
     await _wait_until_all_serving(driver, 4)

@@ -61,7 +61,7 @@ async def _kill_only_server(script: Script, server: str) -> None:
     script.check("Write during the outage", LOST, responses[1], answer=NOTHING_WORKS)
 
     await script.proceed(f"Starting server {server}")
-    await driver.call("server.start", id=server)
+    await driver.start_server(server)
     survivors = sessions & await _wait_until_connected(driver, {server})
     response = await _write(driver, server)
     script.show(

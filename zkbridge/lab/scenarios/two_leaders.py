@@ -93,7 +93,7 @@ async def _play_election(script: Script, before: Ensemble) -> None:
         # another (ZOOKEEPER-4685). The old leader has the write, so its return ends that.
         for link in links:
             await driver.call("link.heal", **link)
-        await driver.call("server.start", id=server)
+        await driver.start_server(server)
         # The votes of more than three servers leave no room for the write.
         start, cause = (since, ["PROPOSAL", "majority"]) if len(followers) == 2 else (killed_at, [])
         cause += ["CLOSED", "cause"]

@@ -49,6 +49,8 @@ def play_and_exit(demo: OwnDemo, last_step: int) -> str:
     wait_for("the run starts", lambda: read_run().get("state") == "running")
     for number in range(1, last_step):
         wait_for(f"step {number}", lambda n=number: read_run().get("step", {}).get("number") == n, interval_seconds=0.2)
+        if number == 3:
+            demo.post("lab/heal")  # An impatient user starts the dead server.
         demo.post("scenarios/single-point/step", number=number + 1)
     demo.post("scenarios/single-point/reset")
     wait_for("the run ends", lambda: "ended_at" in read_run(), RESET_TIMEOUT_SECONDS, interval_seconds=0.2)
