@@ -23,7 +23,7 @@ from zkbridge.lab.scenarios.watcher import open_watcher
 from zkbridge.lab.variants import CHAIN, HERD
 from zkbridge.lab.workload.model import TASKS_PATH, WORKLOAD_ROOTS, WorkloadSpec, decode_json
 from zkbridge.protocol.base import Path
-from zkbridge.protocol.editing import READ_ONLY_ACL
+from zkbridge.protocol.editing import OPEN_ACL, READ_ONLY_ACL
 from zkbridge.protocol.ensemble import SERVING_ROLES, Server
 from zkbridge.protocol.groups import Node
 from zkbridge.protocol.scenarios import LabReset
@@ -125,6 +125,7 @@ async def reset_lab(driver: LabDriver, report: Callable[[LabReset], None]) -> No
         "Stopping the nodes": _stop_all_nodes,
         f"Repairing {LAB_ROOT}": _repair_znodes,
         "Starting new nodes": _restore_nodes,
+        "Healing any new faults": _heal_faults,
         "Dismissing the dead nodes": _dismiss_dead_nodes,
     }
     await _call_ignoring_refusal(driver, "ensemble.restart", action="cancel")
@@ -312,9 +313,10 @@ async def _repair_znodes(driver: LabDriver, initial_state: LabState) -> None:
             await driver.create(path)
     if not (await driver.read(OPEN_ELECTION)).exists:
         await _call_ignoring_refusal(driver, "znode.create", path=OPEN_ELECTION)
-    for path in (CHAIN.election, CHAIN.registry, LAB_ROOT):
-        if (await driver.read(path)).acl != list(READ_ONLY_ACL):
-            await driver.call("znode.acl", path=path, acl=msgspec.to_builtins(READ_ONLY_ACL), aversion=-1)
+    for path in (CHAIN.election, CHAIN.registry, LAB_ROOT, OPEN_ELECTION):
+        acl = OPEN_ACL if path == OPEN_ELECTION else READ_ONLY_ACL
+        if (await driver.read(path)).acl != list(acl):
+            await driver.call("znode.acl", path=path, acl=msgspec.to_builtins(acl), aversion=-1)
 
 
 async def replace_nodes(driver: LabDriver, nodes: list[Node]) -> None:

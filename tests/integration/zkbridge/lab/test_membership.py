@@ -6,6 +6,7 @@ from pathlib import Path
 
 import psutil
 import pytest
+from kazoo.security import READ_ACL_UNSAFE
 
 from tests.support.ensemble import connected
 from tests.support.own_demo import RESET_TIMEOUT_SECONDS, OwnDemo, run_demo
@@ -19,6 +20,7 @@ def test_nodes_fail_over_to_added_servers_and_a_reset_removes_those_again(tmp_pa
     with run_demo(tmp_path, servers=1, nodes=2) as demo:
         with connected(demo.client_address) as student:
             student.create("/homework")
+            student.set_acls("/election", READ_ACL_UNSAFE)
         demo.post("servers")
         demo.post("servers")
         demo.post("servers/1/kill", force=True)
@@ -37,6 +39,7 @@ def test_nodes_fail_over_to_added_servers_and_a_reset_removes_those_again(tmp_pa
         demo.assert_intact(servers=1, nodes=2)
         with connected(demo.client_address) as student:
             assert student.exists("/homework")
+            student.create("/election/candidate")
 
 
 def play_and_exit(demo: OwnDemo, last_step: int) -> str:
