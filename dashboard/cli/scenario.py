@@ -76,7 +76,8 @@ def run_scenario(name: str | None, should_list: bool, run_all: bool, new_lab: bo
     all_passed = len(outcomes) == len(scenarios) and {outcome.state for outcome in outcomes} == {"passed"}
     if course_path is not None:
         if not all_passed:
-            raise click.ClickException(f"{course_path} was not written, because not every scenario passed.")
+            click.echo(f"{course_path} was not written, because not every scenario passed.", err=True)
+            return 1
         _save_course(course_path, requested, outcomes)
         terminal.print_line(f"\nSaved {course_path}. Open it in a browser.")
     return 0 if all_passed else 1
