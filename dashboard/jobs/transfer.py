@@ -486,11 +486,8 @@ class Transfer(SubtreeOperation):
         self._summary.notes = self._format_notes() + self._format_remarks() + counters.format_warning()
         # The root itself does not count, because it is common to any source and destination.
         common_count = self._source_count - self._report.counts["create"] - 1
-        if self._report.counts["delete"] and self._delete_extra and not (common_count or self._is_in_place):
-            self._warnings.messages.append(
-                f"The source has nothing in common with {self._root}, so it would replace the contents. "
-                "Check both paths."
-            )
+        if not common_count and self._extra is not None and (warning := self._get_unrelated_source_warning()):
+            self._warnings.messages.append(warning)
         summary = self._format_summary()
         remarks = self._format_plan_remarks(parent_operations)
         self._report.fields |= {
@@ -500,6 +497,14 @@ class Transfer(SubtreeOperation):
         }
         error = self._get_acl_error()
         return summary + remarks + (f" {error.message} {error.hint}" if error else "")
+
+    def _get_unrelated_source_warning(self) -> str:
+        """Return the warning, if any, for a source that shares no path with a destination that has children."""
+        if not (self._delete_extra and self._report.counts["delete"]) or self._is_in_place:
+            return ""
+        return (
+            f"The source has nothing in common with {self._root}, so it would replace the contents. Check both paths."
+        )
 
     async def _plan_znode(self, decision: Decision) -> None:
         znode = decision.znode

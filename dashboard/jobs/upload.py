@@ -113,6 +113,12 @@ class DirectoryUpload(Transfer):
             return "unsafe-name"
         return "omitted" if self._zip.was_omitted(extra.path) and not extra.unreadable else None
 
+    def _get_unrelated_source_warning(self) -> str:
+        return super()._get_unrelated_source_warning() or (
+            f"The upload has nothing in common with {self._root}. "
+            "Check that you chose the right directory, and not its parent."
+        )
+
     def _get_conflict_error(self) -> ErrorInfo | None:
         error = super()._get_conflict_error()
         return error and replace(error, hint="Remove the files in conflict. A dry run lists them.")

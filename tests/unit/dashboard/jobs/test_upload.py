@@ -146,13 +146,21 @@ async def test_delete_extra_rejects_zip_without_files() -> None:
     assert await failure_code(approve(FakeTree("/c/file"), content)) == "bad-request"
 
 
+@pytest.mark.parametrize("delete_extra", [True, False])
 @pytest.mark.parametrize(("directory", "has_warning"), [("", True), ("conf", False)])
 async def test_dry_run_warns_if_the_zip_has_nothing_in_common_with_the_destination(
-    directory: str, has_warning: bool
+    directory: str, has_warning: bool, delete_extra: bool
 ) -> None:
     content = make_zip({"conf/file": b""})
-    outcome = await make_upload(FakeTree("/c/file", "/c/old"), content, "/c", directory, delete_extra=True).plan()
+    outcome = await make_upload(
+        FakeTree("/c/file", "/c/old"), content, "/c", directory, delete_extra=delete_extra
+    ).plan()
     assert ("nothing in common with /c" in str(outcome.report.get("warnings"))) == has_warning
+
+
+async def test_upload_to_an_empty_destination_has_no_warning() -> None:
+    outcome = await make_upload(FakeTree("/c"), make_zip({"conf/file": b""}), "/c").plan()
+    assert not outcome.report.get("warnings")
 
 
 async def test_delete_extra_keeps_znode_that_was_recreated_during_the_writes() -> None:
