@@ -487,6 +487,11 @@ def rm(znode: Znode, version: int | None, recursive: bool, include_changes: bool
         jobs.review_and_run(api, "/delete", {"path": path, "confirm": path, "include_changes": include_changes}, znode)
         return
     current = api.get("/znodes", path=path, allow_stale=False)
+    if current.get("unreadable"):
+        raise click.ClickException(
+            f"{path} was not deleted, because Zooscope cannot read it and so could not restore it. "
+            "Ask the znode's owner to grant Zooscope the 'read' permission."
+        )
     stat = _check_version(current, version)
     _show_write_warning(current)
     if stat["children"]:

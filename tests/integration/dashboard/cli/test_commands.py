@@ -483,3 +483,9 @@ def test_review_shows_no_redacted_value_and_no_digest(cli: Client, zk: KazooClie
         assert ("digest:ann:" if line.startswith("cp") else "not available") in output
         assert "top secret" not in output
         assert acl[1].id.id not in output
+
+
+def test_rm_refuses_an_unreadable_znode(cli: Client, zk: KazooClient) -> None:
+    zk.create("/unreadable", b"secret", [make_digest_acl("ann", "password", all=True)])
+    assert "Zooscope cannot read it" in cli.run("rm /unreadable -y").stderr.decode()
+    zk.delete("/unreadable")  # Fails if the command has deleted it.
