@@ -77,6 +77,7 @@ const services = createServices({
   onChange: scheduleDraw,
 });
 const { toasts, dialogs, znodeActions, znodeSelection } = services;
+services.editor.loadField = async () => (await import("../src/features/editor/code_editor")).CodeEditor;
 
 const publishView = provideServices(root, services);
 

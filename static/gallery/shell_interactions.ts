@@ -45,7 +45,8 @@ export function replayWriteInteractions(query: URLSearchParams, view: ViewState,
   // &on=/a,/b names the znodes to act on. If there are several, they are also selected in the tree.
   const paths = (query.get("on") ?? DEFAULT_TARGET.path).split(",");
   if (paths.length > 1) {
-    for (const path of paths) znodeSelection.toggle({ path, version: 0, czxid: "0x1", children: 0 });
+    for (const path of paths)
+      znodeSelection.toggle({ path, version: 0, czxid: "0x1", children: 0, ephemeral: false, unreadable: false });
   }
   const targets = paths.map((path) => ({
     path,

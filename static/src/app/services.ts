@@ -32,7 +32,7 @@ export function createServices(options: ServiceOptions): Services {
   const clock = new Clock(options.readClock);
   const permissions = new PermissionStore(api);
   // The editor's functions stay null unless the page installs them.
-  const editor = { open: null, renderSideBySideDiff: null, loadViewer: null };
+  const editor = { open: null, renderSideBySideDiff: null, loadViewer: null, loadField: null };
   const znodeSelection = new ZnodeSelection();
   // The view state includes the permissions and the actions for the selected znodes.
   permissions.subscribe(onChange);

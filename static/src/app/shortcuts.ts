@@ -70,7 +70,7 @@ const ZNODE_SHORTCUTS: readonly Shortcut[] = [
   bind("Shift+N", "Create a child", znodeAction("create")),
   { ...bind("Shift+E", "Edit data", znodeAction("edit")), isAvailable: (view) => view.hasEditor },
   bind("Shift+M", "Move", znodeAction("move")),
-  bind("F2", "Rename", znodeAction("rename")),
+  bind("F2", "Rename or move", znodeAction("move")),
   bind("Delete", "Delete it, or all selected znodes", znodeAction("delete")),
 ];
 
@@ -79,7 +79,7 @@ const TYPE_AHEAD: Shortcut = { keys: ["a…z"], description: "Jump to a name, in
 const TREE_SHORTCUTS: readonly Shortcut[] = [
   TYPE_AHEAD,
   { keys: ["Insert"], description: "Create a child" },
-  { keys: ["F2"], description: "Rename" },
+  { keys: ["F2"], description: "Rename or move" },
   { keys: ["Del"], description: "Delete it, or all selected znodes" },
   { keys: ["Space"], description: "Add to the selection (or Ctrl+click)" },
   { keys: ["Shift", "↑", "↓"], description: "Select a range (or Shift+click)" },

@@ -1,5 +1,5 @@
 import "../ui/styles/buttons.css";
-import type { DiffRenderer, ViewerLoader } from "../ui/editor_launcher";
+import type { DiffRenderer, FieldLoader, ViewerLoader } from "../ui/editor_launcher";
 import type { Services } from "../ui/services";
 import type { LiveSocket, SocketEvents } from "../live/socket";
 import type { ServerClock } from "../live/server_clock";
@@ -25,6 +25,7 @@ export interface DataSource {
   renderSideBySideDiff?: DiffRenderer;
   /** Without it, values are shown as plain text. */
   loadViewer?: ViewerLoader;
+  loadField?: FieldLoader;
   fetch?: typeof fetch;
   /** The point in the recording that a recording file shows first. */
   recordingStartAt?: number;
@@ -61,6 +62,7 @@ export function start(root: HTMLElement, source: DataSource): void {
   if (edit) editor.open = (path, value) => void edit(services, path, value);
   editor.renderSideBySideDiff = source.renderSideBySideDiff ?? null;
   editor.loadViewer = source.loadViewer ?? null;
+  editor.loadField = source.loadField ?? null;
   const app: App = new App({
     services,
     router,

@@ -20,5 +20,6 @@ if (root) {
       ),
     renderSideBySideDiff: async (...values) => (await import("../features/editor")).renderSideBySideDiff(...values),
     loadViewer: async () => (await import("../features/editor/code_viewer")).CodeViewer,
+    loadField: async () => (await import("../features/editor/code_editor")).CodeEditor,
   });
 }

@@ -47,11 +47,6 @@ export function isInSubtree(root: string, path: string): boolean {
   return path === root || isUnder(path, root);
 }
 
-/** Replaces the last segment of a path. */
-export function siblingPath(path: string, name: string): string {
-  return joinPath(parentOf(path), name);
-}
-
 /** An error message that suggests a corrected path includes at most this many of its characters. */
 const MAX_SUGGESTION_LENGTH = 60;
 
@@ -93,10 +88,7 @@ export function getPathError(path: string): string {
 }
 
 interface NameOptions {
-  /**
-   * Whether missing parents are created. If so, the name may contain slashes. Leave this undefined if the form has no
-   * such option; the error message then does not suggest it.
-   */
+  /** Whether missing parents are created. If so, the name may contain slashes. */
   parents?: boolean;
   /** Whether the server appends a sequence number. If so, the name may be empty. */
   sequential?: boolean;
@@ -106,9 +98,7 @@ interface NameOptions {
 export function getNameError(parent: string, name: string, { parents, sequential = false }: NameOptions = {}): string {
   if (name === "" && !sequential) return "Enter a name.";
   if (name.startsWith("/")) return "A name cannot start with '/'.";
-  if (name.includes("/") && !parents) {
-    return `A name cannot contain '/'${parents === undefined ? "." : ", unless you create missing parents."}`;
-  }
+  if (name.includes("/") && !parents) return "A name cannot contain '/', unless you create missing parents.";
   // Validate a sequential name with a placeholder for the ten digits that the server appends.
   return getPathError(joinPath(parent, sequential ? name + "0".repeat(10) : name));
 }

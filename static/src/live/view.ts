@@ -35,15 +35,11 @@ export type ZnodeActionId =
   | "create"
   | "copy"
   | "import"
-  | "upload"
   | "restore"
   | "edit"
   | "acl"
-  | "rename"
   | "move"
-  | "delete"
-  | "delete-filtered"
-  | "delete-recursively";
+  | "delete";
 
 /**
  * Runs an action, such as "node.kill", on the target with the given `id`. A destructive action asks for confirmation.

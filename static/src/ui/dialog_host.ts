@@ -130,6 +130,8 @@ export class DialogHost extends AppComponent {
 
   /** Handles a close request: Escape, or the back gesture on a phone. */
   private handleCancel(event: Event): void {
+    // A file input also fires `cancel`, when the user closes its picker.
+    if (event.type === "cancel" && event.target !== event.currentTarget) return;
     event.preventDefault();
     this.services.dialogs.topmost?.handleCloseRequest();
   }

@@ -21,6 +21,26 @@ export interface TextViewer {
 
 export type ViewerLoader = () => Promise<new (container: HTMLElement) => TextViewer>;
 
+export type FieldSyntax = "json" | "xml" | "text" | "hex";
+
+/** The editor's text area, as a field of another form. */
+export interface FieldEditor {
+  readonly text: string;
+  readonly syntax: string;
+  setSyntax(syntax: FieldSyntax): void;
+  destroy(): void;
+}
+
+interface FieldEditorOptions {
+  text: string;
+  syntax: FieldSyntax;
+  eol: string;
+  onChange: () => void;
+  onValidate: (issues: readonly { line: number; message: string }[]) => void;
+}
+
+export type FieldLoader = () => Promise<new (container: HTMLElement, options: FieldEditorOptions) => FieldEditor>;
+
 /** Renders a diff of two values into `host`. `path` is their znode, which determines how they are decoded. */
 export type DiffRenderer = (
   host: HTMLElement,
@@ -39,6 +59,7 @@ export interface EditorLauncher {
   open: ((path: string, value?: Uint8Array) => void) | null;
   renderSideBySideDiff: DiffRenderer | null;
   loadViewer: ViewerLoader | null;
+  loadField: FieldLoader | null;
 }
 
 /**

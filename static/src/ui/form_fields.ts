@@ -86,6 +86,14 @@ export function fileField(label: string, file: File | null, onChange: (file: Fil
   >`;
 }
 
+/** Folds the fields that few people need. `values` sums them up in one line, and may contain empty strings. */
+export function foldedOptions(values: readonly string[], fields: unknown, { isOpen = false } = {}): TemplateResult {
+  return html`<details class="form-options" ?open=${isOpen}>
+    <summary><b>Options:</b> ${values.filter(Boolean).join(", ")}</summary>
+    ${fields}
+  </details>`;
+}
+
 export interface Choice<T extends string> {
   value: T;
   label: unknown;

@@ -1,4 +1,4 @@
-import { html, type TemplateResult } from "lit";
+import { html } from "lit";
 
 /**
  * Defines all icons once per page, for use by ID: "g-…" for the glyphs of znode types, "i-…" for the icons of controls,
@@ -130,9 +130,6 @@ export const sprite = html`<svg class="sprite" aria-hidden="true">
     <symbol id="i-rename" viewBox="0 0 16 16">
       <path d="M6 3H10M8 3V13M6 13H10M5 5.5H2V10.5H5M11 5.5H14V10.5H11" />
     </symbol>
-    <symbol id="i-move" viewBox="0 0 16 16">
-      <path d="M2 4V12.5H13.5V6H8L6.5 4ZM5.5 9.2H10M8.3 7.5L10 9.2L8.3 10.9" />
-    </symbol>
     <symbol id="i-settings" viewBox="0 0 16 16">
       <circle cx="8" cy="8" r="1.9" />
       <path
@@ -184,10 +181,3 @@ export function glyphId(kind: keyof typeof GLYPHS, sequential = false): string {
 /** Renders the symbol for a kind of znode. */
 export const glyph = (kind: keyof typeof GLYPHS, { sequential = false } = {}) =>
   html`<svg class="glyph" aria-hidden="true"><use href="#${glyphId(kind, sequential)}"></use></svg>`;
-
-/** Renders three bars, of which `severity` (0 to 3) are filled, to show how disruptive an action is. */
-export function severityMeter(severity: number): TemplateResult {
-  return html`<span class="impact-meter" aria-hidden="true"
-    >${[1, 2, 3].map((n) => html`<s class=${n <= severity ? "on" : ""}></s>`)}</span
-  >`;
-}

@@ -73,8 +73,8 @@ describe("PathPermissions", () => {
   it("offer only bulk actions for several znodes, and only read actions for a protected one", () => {
     const writer = permissionsFromNames(["znode.create", "znode.delete", "subtree.move"]);
     const actionsFor = (selectedPaths: string[]) => permittedActions(writer, selectedPaths).map(({ id }) => id);
-    // "copy-path" and "compare" change nothing. "rename" and "move" both use the permission "subtree.move".
-    expect(actionsFor(["/a"])).toEqual(["copy-path", "compare", "create", "rename", "move", "delete"]);
+    // "copy-path" and "compare" change nothing.
+    expect(actionsFor(["/a"])).toEqual(["copy-path", "create", "move", "compare", "delete"]);
     // Of these, only "copy-path" and "delete" accept several znodes.
     expect(actionsFor(["/a", "/b"])).toEqual(["copy-path", "delete"]);
     expect(actionsFor(["/zookeeper/quota"])).toEqual(["copy-path", "compare"]);

@@ -31,3 +31,17 @@ beforeEach(() => {
     ],
   });
 });
+
+// happy-dom throws instead of returning null if the focus is in another shadow root.
+const { get: getActiveElement } = Object.getOwnPropertyDescriptor(ShadowRoot.prototype, "activeElement") as {
+  get: () => Element | null;
+};
+Object.defineProperty(ShadowRoot.prototype, "activeElement", {
+  get(this: ShadowRoot) {
+    try {
+      return getActiveElement.call(this);
+    } catch {
+      return null;
+    }
+  },
+});

@@ -24,4 +24,4 @@ def open_dashboard(chromium: Browser, home: Path, ensemble: RunningEnsemble, **e
             page = Page(context, base)
             page.expected_errors.add("503")
             yield page.open()
-            assert page.errors == []
+            assert page.errors == [], page.errors

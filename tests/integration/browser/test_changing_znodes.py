@@ -43,6 +43,7 @@ def test_long_dialog_keeps_buttons_in_viewport(operator: Page) -> None:
     for width, height in ((1280, 720), (390, 600)):
         operator.tab.set_viewport_size({"width": width, "height": height})
         operator.button("Create child").click()
+        dialog(operator).locator("summary").click()
         create_button = dialog(operator).get_by_role("button", name=re.compile("^Create"))
         expect(create_button).to_be_in_viewport(ratio=1)
         dialog(operator).get_by_label("Name", exact=True).fill("typed")
@@ -58,6 +59,7 @@ def test_error_is_shown_above_dialog_buttons(operator: Page) -> None:
     operator.open(znode_url(ROOT_PATH))
     operator.button("Create child").click()
     dialog(operator).get_by_label("Name", exact=True).fill("large")
+    dialog(operator).locator("summary").click()
     dialog(operator).get_by_role("button", name="file", exact=True).click()
     large_file = FilePayload(name="large.txt", mimeType="text/plain", buffer=bytes(1_200_000))
     dialog(operator).get_by_label("Data file").set_input_files(large_file)
@@ -81,6 +83,7 @@ def test_create_and_delete_znode_by_keyboard(operator: Page, demo: Demo) -> None
     expect(operator.button("Create child")).to_be_visible()
     tab.keyboard.press("Shift+N")
     tab.keyboard.type("c_")
+    dialog(operator).locator("summary").click()
     dialog(operator).get_by_label("sequential", exact=False).check()
     expect(dialog(operator)).to_contain_text("Expected name: c_0000000000.")
     dialog(operator).get_by_label("Data", exact=True).fill('{"made": "by hand"}')
@@ -231,7 +234,7 @@ def test_recursive_delete_requires_typing_the_path(operator: Page, demo: Demo) -
         for number in range(40):
             client.create(f"{ROOT_PATH}/deep/{number}", b"x" * 10, makepath=True)
         operator.open(znode_url(f"{ROOT_PATH}/deep"))
-        choose_action(operator, "Delete recursively")
+        choose_action(operator, "Delete…")
         expect(dialog(operator)).to_contain_text("41 znodes with 400 B of data")
         delete_button = dialog(operator).get_by_role("button", name="Delete 41 znodes")
         expect(delete_button).to_be_disabled()
@@ -259,8 +262,8 @@ def test_export_import_and_rename_subtree(operator: Page, demo: Demo, tmp_path: 
         operator.tab.keyboard.press("Escape")
         client.create(f"{ROOT_PATH}/into")
         operator.open(znode_url(f"{ROOT_PATH}/into"))
-        choose_action(operator, "Import here")
-        dialog(operator).get_by_label("Export file to import").set_input_files(file)
+        choose_action(operator, "Import…")
+        dialog(operator).get_by_label("Choose a file").set_input_files(file)
         expect(dialog(operator).get_by_label("To", exact=True)).to_have_value(f"{ROOT_PATH}/into/from")
         dialog(operator).get_by_label("To", exact=True).fill(f"{ROOT_PATH}/into")
         dialog(operator).get_by_role("button", name="Dry run").click()
@@ -272,7 +275,8 @@ def test_export_import_and_rename_subtree(operator: Page, demo: Demo, tmp_path: 
         assert client.get(f"{ROOT_PATH}/into/a")[0] == b"\x00\xff"
         operator.tab.keyboard.press("Escape")
         operator.tab.keyboard.press("F2")
-        dialog(operator).get_by_label("New name").fill("onto")
+        expect(dialog(operator).get_by_label("To", exact=True)).to_be_focused()
+        operator.tab.keyboard.type("onto")
         dialog(operator).get_by_role("button", name="Dry run").click()
         dialog(operator).get_by_label("To confirm, type the source path").fill(f"{ROOT_PATH}/into")
         dialog(operator).get_by_role("button", name="Rename").click()
@@ -298,7 +302,7 @@ def test_canceled_job_reports_its_progress(operator: Page, demo: Demo) -> None:
         # Wait for the bridge to catch up with the writes. The bridge refuses to count znodes while it is several
         # seconds behind, which can happen on a busy machine.
         expect(operator.row("lots")).to_contain_text("20,000")
-        choose_action(operator, "Delete recursively")
+        choose_action(operator, "Delete…")
         expect(dialog(operator)).to_contain_text("20,001 znodes")
         dialog(operator).get_by_label("To confirm, type the path").fill(f"{ROOT_PATH}/lots")
         dialog(operator).get_by_role("button", name="Delete 20,001 znodes").click()

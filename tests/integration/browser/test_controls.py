@@ -6,9 +6,11 @@ import threading
 import uuid
 from collections import deque
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 from kazoo.client import KazooClient
+from kazoo.security import make_digest_acl
 from playwright.sync_api import Browser, expect
 
 from tests.integration.browser.page import Page, znode_url
@@ -78,7 +80,9 @@ def lock(client: KazooClient) -> Iterator[BusyLock]:
 def page(
     chromium: Browser, ensemble: RunningEnsemble, client: KazooClient, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[Page]:
-    with open_dashboard(chromium, tmp_path_factory.mktemp("home"), ensemble) as page:
+    with open_dashboard(
+        chromium, tmp_path_factory.mktemp("home"), ensemble, ZOOSCOPE_REDACTED="/vault/redacted"
+    ) as page:
         page.tab.set_viewport_size({"width": 1366, "height": 650})  # What a browser leaves of a screen of 768 pixels.
         yield page
 
@@ -140,8 +144,9 @@ def test_only_the_move_of_a_subtree_needs_the_typed_path(page: Page, client: Kaz
     dialog = page.find("dialog[open]")
     for name in ("tree", "leaf"):
         page.open(znode_url(f"/move/{name}")).button("Actions", exact=True).click()
-        page.find("[data-action=rename]").click()
-        dialog.get_by_label("New name").fill(f"new-{name}")
+        page.find("[data-action=move]").click()
+        expect(dialog.get_by_label("To", exact=True)).to_be_focused()
+        page.tab.keyboard.type(f"new-{name}")
         dialog.get_by_role("button", name="Dry run").click()
         if name == "tree":
             expect(dialog.get_by_label("To confirm")).to_be_visible()
@@ -152,7 +157,7 @@ def test_only_the_move_of_a_subtree_needs_the_typed_path(page: Page, client: Kaz
 
 def test_every_action_is_on_a_laptops_screen(page: Page) -> None:
     page.open(znode_url("/app")).button("Actions", exact=True).click()
-    expect(page.find("[role=menuitem]", "Delete recursively…")).to_be_visible()
+    expect(page.find("[role=menuitem]", "Delete…")).to_be_visible()
     for item in page.find("[role=menuitem]").all():
         expect(item).to_be_in_viewport(ratio=1)
 
@@ -166,3 +171,58 @@ def test_main_button_of_share_copies_the_link_and_grants_nothing(page: Page) -> 
     expect(page.button("Copied")).to_be_visible()
     assert page.tab.evaluate("navigator.clipboard.readText()") == page.tab.url
     assert not page.request("GET", "/api/invite").value["url"]
+
+
+def test_create_marks_broken_json_and_does_not_scroll(page: Page, client: KazooClient) -> None:
+    dialog = page.find("dialog[open]")
+    page.open(znode_url("/")).button("Create child").click()
+    dialog.get_by_label("Name", exact=True).fill("limits")
+    dialog.get_by_label("Data", exact=True).fill('{"pool": 1,}')
+    expect(dialog).to_contain_text("Line 1: Remove the comma")
+    expect(page.button("Create anyway")).to_be_enabled()
+    expect(dialog.locator("summary")).to_contain_text("text, persistent")
+    assert dialog.evaluate("dialog => dialog.scrollHeight <= dialog.clientHeight")
+    for key in ("End", "ArrowLeft", "Backspace"):
+        page.tab.keyboard.press(key)
+    page.button("Create Enter").click()
+    expect(dialog).to_have_count(0)
+    assert client.get("/limits")[0] == b'{"pool": 1}'
+
+
+def test_import_accepts_an_exported_zip(page: Page, client: KazooClient, tmp_path: Path) -> None:
+    client.create("/zipped/conf/schema", b"new", makepath=True)
+    client.create("/configset/schema", b"old", makepath=True)
+    dialog = page.find("dialog[open]")
+    page.open(znode_url("/zipped")).button("Export", exact=True).click()
+    dialog.get_by_label("zip of files").check()
+    with page.tab.expect_download() as download:
+        dialog.get_by_role("link", name="Download").click()
+    download.value.save_as(tmp_path / "no-extension")
+    page.open(znode_url("/configset")).button("Import", exact=True).click()
+    dialog.get_by_label("Choose a file").set_input_files(tmp_path / "no-extension")
+    expect(dialog).to_contain_text("conf/schema becomes /configset/conf/schema")
+    page.button("Dry run").click()
+    expect(dialog).to_contain_text("nothing in common with /configset")
+    dialog.get_by_role("button", name="Back").click()
+    dialog.get_by_label("Directory in the zip").fill("conf")
+    page.button("Dry run").click()
+    page.button("Overwrite 1 znode").click()
+    page.wait_until("the file is written", lambda: client.get("/configset/schema")[0] == b"new")
+
+
+def test_delete_does_not_take_unknown_data_for_empty(page: Page, client: KazooClient) -> None:
+    client.create("/vault/redacted", b"secret", makepath=True)
+    client.create("/vault/private", b"secret", [make_digest_acl("ann", "password", all=True)])
+    page.expected_errors.add("403")  # The ACL is unreadable too.
+    page.open(znode_url("/vault/redacted")).button("Actions", exact=True).click()
+    page.find("[data-action=delete]").click()
+    expect(page.find("dialog[open]")).to_contain_text("with 6 B of data")
+
+    page.open(znode_url("/vault/private")).button("Actions", exact=True).click()
+    expect(page.find("[data-action=delete]")).to_be_disabled()
+    page.tab.keyboard.press("Escape")
+    page.tab.keyboard.press("Delete")
+    expect(page.find(".toast")).to_contain_text("no read access")
+    for name in ("private", "redacted"):
+        page.row(name).click(modifiers=["Control"])
+        expect(page.find(".bulk-actions button", "Delete")).to_be_disabled()

@@ -96,6 +96,7 @@ def read_and_search(viewer: Page) -> None:
 def add_rule(admin: Page, name: str) -> None:
     admin.button("Alert me…").click()
     admin.tab.get_by_label("Name", exact=True).fill(name)
+    admin.find("dialog summary").click()
     admin.tab.get_by_label("Recovery period").fill("2")
     admin.button("Save rule").click()
     expect(admin.find("dialog[open]")).to_have_count(0)

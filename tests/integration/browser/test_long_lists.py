@@ -54,11 +54,11 @@ def test_exports_and_dry_runs_ask_before_a_long_list(page: Page) -> None:
         page.button("Download").click()
         answer(page, "Cancel")
 
-    open_action(page, "/app", "Delete recursively")
+    open_action(page, "/app", "Delete")
     page.button("Export a backup first").click()
     answer(page, "Cancel")
 
-    open_action(page, "/app/jobs", "Delete recursively")
+    open_action(page, "/app/jobs", "Delete")
     page.button("Export a backup first").click()
     answer(page, "List children")
     expect(dialog).to_contain_text("Exported 100,003 znodes", timeout=JOB_TIMEOUT_MS)
@@ -66,7 +66,8 @@ def test_exports_and_dry_runs_ask_before_a_long_list(page: Page) -> None:
     answer(page, "List children")
     expect(page.button("Delete 100,003 znodes")).to_be_visible(timeout=JOB_TIMEOUT_MS)
 
-    open_action(page, "/app/jobs/done", "Delete by filter")
+    open_action(page, "/app/jobs/done", "Delete")
+    page.button("Delete only some children").click()
     dialog.get_by_label("Name").first.fill("n00000*")
     page.button("Dry run").click()
     answer(page, "List children")

@@ -124,7 +124,7 @@ def find_leak(page: Page) -> None:
 def plan_deletion(page: Page) -> None:
     dialog = page.find("dialog[open]")
     page.button("Actions", exact=True).click()
-    page.tab.get_by_role("menuitem", name="Delete recursively").click()
+    page.tab.get_by_role("menuitem", name="Delete…").click()
     expect(dialog).to_contain_text("cannot be restored")
     if SUBTREE_ZNODES > MAX_UNASKED_ZNODES:
         page.button("Dry run").click()

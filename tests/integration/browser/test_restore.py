@@ -183,7 +183,7 @@ def test_acl_is_restored_to_an_entered_time(operator: Page, client: KazooClient,
 
 def test_move_is_undone_with_its_copy(operator: Page, client: KazooClient, root: str) -> None:
     original = read_subtree(client, root)
-    dialog = choose_action(operator, f"{root}/1", "Move to…")
+    dialog = choose_action(operator, f"{root}/1", "Rename or move…")
     dialog.get_by_label("To", exact=True).fill(f"{root}/2/misplaced")
     dialog.get_by_role("button", name="Dry run").click()
     dialog.get_by_role("button", name="Move", exact=True).click()

@@ -53,6 +53,7 @@ def test_data_match_is_scrolled_into_view(viewer: Page, demo: Demo) -> None:
 def test_search_supports_glob_regex_and_text_modes(viewer: Page) -> None:
     search_box = focus_search_box(viewer)
     hits = viewer.find(".search-hit")
+    viewer.button("Match options").click()
     viewer.button("glob", exact=True).click()
     search_box.fill("straw-00?7")
     expect(hits).to_have_count(10)

@@ -218,6 +218,7 @@ def set_up_email(week: Week) -> None:
     expect(admin.find("section[aria-label=Rules]")).to_be_in_viewport()
 
     expect(reach).to_contain_text("notifies mail")
+    rule.find("dialog summary").click()
     rule.tab.get_by_role("radio", name="Advice").check()
     expect(reach).to_contain_text("Nobody would be alerted")
     expect(reach).to_be_in_viewport()

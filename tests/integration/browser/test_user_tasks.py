@@ -148,7 +148,7 @@ def test_restore_deleted_subtree_from_export(operator: Page, client: KazooClient
     create_znodes(client, ((jobs + suffix, b"waiting") for suffix in ("", *(f"/{number:03}" for number in range(300)))))
     operator.open(znode_url(jobs))
     user = StepCounter(operator)
-    user.choose_action("Delete recursively")
+    user.choose_action("Delete…")
     with operator.tab.expect_download() as download_info:
         user.click(operator.button("Export a backup first"))
     name = download_info.value.suggested_filename
@@ -164,8 +164,8 @@ def test_restore_deleted_subtree_from_export(operator: Page, client: KazooClient
     client.delete(f"{ROOT_PATH}/app")
     operator.open(znode_url(ROOT_PATH))
     user = StepCounter(operator)
-    user.choose_action("Import here")
-    operator.tab.get_by_label("Export file to import").set_input_files(tmp_path / name)
+    user.choose_action("Import…")
+    operator.tab.get_by_label("Choose a file").set_input_files(tmp_path / name)
     expect(dialog.get_by_label("To", exact=True)).to_have_value(jobs)
     user.click(operator.button("Dry run"))
     expect(dialog).to_contain_text(f"Missing parents would also be created: {ROOT_PATH}/app.")
@@ -350,6 +350,7 @@ def test_diff_subtrees_and_copy_differences(operator: Page, client: KazooClient)
     expect(dialog.locator(".cm-merge-a .cm-changedLine")).to_have_text('  "pool": 20')
     expect(dialog.locator(".cm-merge-b .cm-changedLine")).to_have_text('  "pool": 50')
     user.click(dialog.get_by_role("button", name=f"Write to {ROOT_PATH}/production/db"))
+    user.click(operator.button("Overwrite"))
     expect(dialog.locator(".report li[data-status]", has_text="db")).to_have_count(0)
     expect(dialog.locator(".report-counts")).not_to_contain_text("differ")
     assert client.get(f"{ROOT_PATH}/production/db")[0] == b'{"host":"db","pool":20}'
@@ -358,7 +359,7 @@ def test_diff_subtrees_and_copy_differences(operator: Page, client: KazooClient)
     user.click(dialog.get_by_role("button", name="Copy 2 znodes to"))
     expect(dialog.locator(".report-counts")).not_to_contain_text("only on the left")
     assert client.get(f"{ROOT_PATH}/production/flags/beta")[0] == b"on"
-    assert user.steps == 9
+    assert user.steps == 10
 
 
 @pytest.mark.thorough

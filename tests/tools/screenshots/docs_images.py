@@ -211,7 +211,7 @@ def capture_znodes(page: Page, cluster: SampleCluster, directory: Path) -> None:
     export = directory / "staging.ndjson"
     export.write_bytes(page.tab.request.get(f"{page.base_url}/api/export?path=/config/staging").body())
     dialog = open_action(page, "/config/production", "import")
-    dialog.locator("[type=file]").set_input_files(export)
+    dialog.get_by_label("Choose a file").set_input_files(export)
     dialog.get_by_role("textbox").first.fill("/config/qa")
     dialog.locator("[type=submit]").click()
     dialog.get_by_role("button", name="checkout").click()

@@ -8,7 +8,7 @@ import { pluralize } from "../../format/numbers";
 import type { AlertRule } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
 import { FormController, note } from "../../ui/form";
-import { checkbox, type Choice, radioGroup, selectField, textField } from "../../ui/form_fields";
+import { checkbox, type Choice, foldedOptions, radioGroup, selectField, textField } from "../../ui/form_fields";
 import { TopicController } from "../../ui/topic_controller";
 import "./rules.css";
 
@@ -70,6 +70,8 @@ export class RuleDialog extends Dialog {
   @state() private testResult: RuleTestResult | null = null;
   @state() private isTesting = false;
   private isEdited = false;
+  /** Whether "Alert me…" has filled in a new rule, which most people save without a test. */
+  private readonly isPrepared: boolean;
 
   private readonly alerts = new TopicController(this, () => "alerts" as const, { live: true });
   /** Reads the receivers again when the user adds one in another tab. */
@@ -96,6 +98,7 @@ export class RuleDialog extends Dialog {
     super();
     this.name = originalName ?? (template ? suggestName(template, subject) : "");
     this.draft = this.saved ?? template ?? NEW_RULE;
+    this.isPrepared = originalName === null && template !== undefined;
   }
 
   override get isDirty(): boolean {
@@ -222,18 +225,17 @@ export class RuleDialog extends Dialog {
       : note("unknown", "This release does not know the rule’s kind or settings, so it can only delete the rule.");
     const content = html`<h2 id="dialog-title">${escapeInvisible(this.heading)}</h2>
       <div class="rules-reach">${this.kindForm ? this.renderReach() : nothing}</div>
-      ${fields} ${this.renderActions()} ${this.testResult ? renderTestResult(this.testResult) : nothing}`;
+      ${fields} ${this.isPrepared ? nothing : this.renderActions()}`;
     return this.form.render(content, { label: "Save rule" });
   }
 
   private renderFields(kindForm: RuleForm): TemplateResult {
-    const { severity = "warning", text = "" } = this.draft;
+    const { severity = "warning", text = "", to = [] } = this.draft;
     const nameField = textField({
       label: "Name",
       value: this.name,
       autofocus: true,
       mono: false,
-      hint: "Appears in the title of notifications.",
       error: this.isNameTaken ? "A rule with this name already exists." : "",
       onInput: (name) => this.rename(name),
     });
@@ -244,10 +246,15 @@ export class RuleDialog extends Dialog {
       hint: "Appended to notifications, for example a runbook link.",
       onInput: (value) => this.edit({ text: value }),
     });
-    return html`${nameField} ${this.renderKind(kindForm)} ${this.kindFields.map((field) => this.renderField(field))}
-      <div class="rules-periods">${this.periodFields.map((field) => this.renderField(field))}</div>
+    const formatPeriod = (field: Field) => `${this.getFieldText(field) || field.placeholder} s`;
+    const pending = kindForm.has_pending_period ? `after ${formatPeriod(PENDING_FIELD)}` : "at once";
+    const recovery = `resolves after ${formatPeriod(RECOVERY_FIELD)}`;
+    const values = [`${severity} ${pending}`, recovery, ...to, text].map((value) => escapeInvisible(value));
+    const options = html`<div class="rules-periods">${this.periodFields.map((field) => this.renderField(field))}</div>
       ${radioGroup("severity", "Severity", severity, SEVERITY_CHOICES, (value) => this.edit({ severity: value }))}
-      ${this.renderReceivers()} ${additionalTextField}`;
+      ${this.renderReceivers()} ${additionalTextField} ${this.isPrepared ? this.renderActions() : nothing}`;
+    return html`${nameField} ${this.renderKind(kindForm)} ${this.kindFields.map((field) => this.renderField(field))}
+    ${foldedOptions(values, options, { isOpen: this.originalName !== null })}`;
   }
 
   /** Renders the choice of condition for a new rule. An existing rule only displays its condition, which is fixed. */
@@ -299,7 +306,7 @@ export class RuleDialog extends Dialog {
     const reached = this.listReachedReceivers();
     if (reached.length) return note("plain", html`This rule notifies <b>${escapeInvisible(reached.join(", "))}</b>.`);
     const cause = this.routing.receivers.length
-      ? "No receiver gets this rule at this severity. Select one below."
+      ? "No receiver gets this rule at this severity. Select one under Options."
       : "This cluster has no receivers, so the problem would appear only in Zooscope.";
     // A new tab keeps what has been entered here.
     const remedy =
@@ -325,9 +332,10 @@ export class RuleDialog extends Dialog {
     </button>`;
     const sendButton = renderTestButton("Send test notification", { sendsNotification: true });
     return html`<div class="rules-actions">
-      ${renderTestButton("Evaluate now", { sendsNotification: false })}
-      ${this.routing.receivers.length ? sendButton : nothing} ${this.originalName === null ? nothing : deleteButton}
-    </div>`;
+        ${renderTestButton("Evaluate now", { sendsNotification: false })}
+        ${this.routing.receivers.length ? sendButton : nothing} ${this.originalName === null ? nothing : deleteButton}
+      </div>
+      ${this.testResult ? renderTestResult(this.testResult) : nothing}`;
   }
 }
 

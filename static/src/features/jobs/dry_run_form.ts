@@ -78,8 +78,8 @@ export class DestinationField {
       label: "To",
       value: this.path,
       onInput: (path) => this.edit(path),
-      ...overrides,
       error: this.isEdited ? this.error : "",
+      ...overrides,
       hint: html`${this.parent.exists === false ? parentHint : nothing}${overrides.hint ?? nothing}`,
     });
     return html`${field} ${this.isInOtherCluster ? nothing : renderWriteWarning(this.host.view, this.path)}`;

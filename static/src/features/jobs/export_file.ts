@@ -90,12 +90,16 @@ function parseZooscopeHeader(line: string): ExportOrigin | null {
 /**
  * Suggests the destination of an import that the user started at `selectedPath`.
  *
- * If the znodes were exported from within the selected subtree, they return to their original paths. Otherwise, the
- * exported root becomes a child of `selectedPath`. An export of "/" or from another tool has no root with a name, so it
- * goes directly into `selectedPath`.
+ * If the znodes were exported from within the selected subtree, they return to their original paths. If the exported
+ * root has the name of the selected znode, it lands on that znode. Otherwise, it becomes a child of `selectedPath`. An
+ * export of "/" or from another tool has no root with a name, so it goes directly into `selectedPath`.
  */
 export function suggestDestination({ root, firstPath }: ExportOrigin, selectedPath: string): string {
   if (firstPath === selectedPath || isUnder(firstPath, selectedPath)) return root;
+  if (nameOf(firstPath) === nameOf(selectedPath)) {
+    if (root === firstPath) return selectedPath;
+    if (root === parentOf(firstPath)) return parentOf(selectedPath);
+  }
   // Only a Zooscope export starts with its own root.
   const hasNamedRoot = root === firstPath && root !== ROOT;
   return hasNamedRoot ? joinPath(selectedPath, nameOf(root)) : selectedPath;

@@ -4,7 +4,6 @@ export { BackupController } from "./backup_controller";
 export { DiffDialog } from "./diff_dialog";
 export { type JobPhase, showDryRun } from "./dry_run_form";
 export { ExportDialog } from "./export_dialog";
-export { ImportDialog } from "./import_dialog";
 export { type FollowUp, JobDialog } from "./job_dialog";
 export { JobService } from "./job_service";
 export { getJobError, renderJobProgress, renderJobStatus, renderWriteWarnings } from "./job_summary";
@@ -12,5 +11,5 @@ export { ReviewDialog } from "./review_dialog";
 export { TransferDialog } from "./transfer_dialog";
 
 /** These dialogs are loaded on demand, which keeps them out of the main bundle. */
-export const loadUploadDialog = () => import("./upload_dialog");
+export const loadImportDialog = () => import("./import_dialog");
 export const loadRecoveryDialog = () => import("./recovery_dialog");

@@ -32,6 +32,8 @@ export interface FollowUp {
 
 interface JobDialogOptions {
   getFollowUps?: (job: Job) => readonly FollowUp[];
+  /** Called if the job ends while the dialog is open. */
+  onEnd?: (job: Job) => void;
   /**
    * Whether the job was just started. It is false for a job that is opened from the list of jobs, so that opening a
    * finished rename does not select the renamed znode again.
@@ -67,10 +69,10 @@ export class JobDialog extends Dialog {
     const { job } = this;
     const { isNew = true } = this.options;
     if (job?.state === "running") {
-      this.unsubscribe = this.services.jobs.onEnd(job.id, this.selectRenamedZnode);
+      this.unsubscribe = this.services.jobs.onEnd(job.id, this.handleEnd);
     } else if (job && isNew) {
-      // A small job can end before the response to its request arrives.
-      this.selectRenamedZnode(job);
+      // A small job can end before the response to its request arrives. Wait until the current render is over.
+      queueMicrotask(() => this.handleEnd(job));
     } else if (job && !job.report) {
       void this.services.jobs.loadReport(job.id);
     }
@@ -144,9 +146,10 @@ export class JobDialog extends Dialog {
   };
 
   /** If the finished job was a rename, selects the znode at its new path. */
-  private readonly selectRenamedZnode = (job: Job): void => {
+  private readonly handleEnd = (job: Job): void => {
     const destinationPath = writtenRoot(job);
     if (destinationPath !== null && isRename(job)) this.services.navigation.showZnode(destinationPath);
+    this.options.onEnd?.(job);
   };
 
   private async stop(job: Job): Promise<void> {

@@ -231,7 +231,7 @@ export class JobReport extends AppComponent {
     const showAllButton = html`<button type="button" class="btn-text" @click=${() => (this.showsAllRows = true)}>
       Show ${formatCount(matches.length - visible.length)} more
     </button>`;
-    return html`<ul>
+    return html`<ul tabindex=${this.showZnode || this.selection ? nothing : 0}>
         ${sections.map((section) =>
           repeat(
             buildDifferenceTree(section),

@@ -1,7 +1,7 @@
 import { html, nothing, type TemplateResult } from "lit";
-import { customElement, state } from "lit/decorators.js";
-import { escapeInvisible, renderZnodePath } from "../../format/names";
-import { getNameError, isInSubtree, nameOf, parentOf, ROOT, siblingPath } from "../../format/paths";
+import { customElement } from "lit/decorators.js";
+import { escapeInvisible } from "../../format/names";
+import { isInSubtree } from "../../format/paths";
 import type { ClusterSummary } from "../../live/view";
 import { Dialog } from "../../ui/dialog";
 import { note, pathHeading } from "../../ui/form";
@@ -10,21 +10,18 @@ import { HiddenAclCheck, SubtreeCounter } from "../../ui/subtree";
 import { DestinationField, renderReviewForm } from "./dry_run_form";
 import { ReviewDialog } from "./review_dialog";
 
-type TransferOperation = "copy" | "move" | "rename";
+type TransferOperation = "copy" | "move";
 
-const VERBS: Record<TransferOperation, string> = { copy: "Copy", move: "Move", rename: "Rename" };
+const VERBS: Record<TransferOperation, string> = { copy: "Copy", move: "Rename or move" };
 
 /** The value of `DestinationField.cluster` for the cluster that the page shows. */
 const CURRENT_CLUSTER = "";
 
-const MOVE_NOTE =
-  "Up to 400 znodes are moved atomically. Larger subtrees are copied in batches and then deleted. " +
-  "Versions and timestamps are reset.";
-
 const NOTES: Record<TransferOperation, string> = {
   copy: "Copies in batches. If the job stops early, run it again to resume.",
-  move: MOVE_NOTE,
-  rename: `ZooKeeper has no rename operation, so this is a move. ${MOVE_NOTE}`,
+  move:
+    "Up to 400 znodes are moved atomically. Larger subtrees are copied in batches and then deleted. " +
+    "Versions and timestamps are reset.",
 };
 
 export function toClusterChoice({ name, title, label, isCurrent }: ClusterSummary): { value: string; label: string } {
@@ -37,8 +34,6 @@ export function toClusterChoice({ name, title, label, isCurrent }: ClusterSummar
 @customElement("zs-transfer-dialog")
 export class TransferDialog extends Dialog {
   readonly kind = "transfer";
-
-  @state() private newName: string;
 
   private readonly destination: DestinationField;
   /** Warns about ACLs that cannot be copied, because ZooKeeper hides their password digests from Zooscope. */
@@ -53,7 +48,6 @@ export class TransferDialog extends Dialog {
     private readonly path: string,
   ) {
     super();
-    this.newName = nameOf(path);
     this.destination = new DestinationField(this, {
       initialPath: path,
       permission: operation === "copy" ? "subtree.copy" : "subtree.move",
@@ -63,7 +57,7 @@ export class TransferDialog extends Dialog {
 
   override get isDirty(): boolean {
     const { path, destination } = this;
-    return destination.path !== path || destination.cluster !== CURRENT_CLUSTER || this.newName !== nameOf(path);
+    return destination.path !== path || destination.cluster !== CURRENT_CLUSTER;
   }
 
   private get isCopy(): boolean {
@@ -93,12 +87,15 @@ export class TransferDialog extends Dialog {
       this.destination.cluster = choices[0]?.value ?? CURRENT_CLUSTER;
   }
 
+  /** Selects the name, so that typing replaces it and keeps the parent. */
+  protected override firstUpdated(): void {
+    this.querySelector("input")?.setSelectionRange(this.path.lastIndexOf("/") + 1, this.path.length);
+  }
+
   protected override render(): TemplateResult {
     const { operation, destination } = this;
     const fields = html`${pathHeading(VERBS[operation], this.path)} ${this.counter.render()} ${this.hiddenAcls.render()}
-    ${this.renderClusterField()}
-    ${operation === "rename" ? this.renderNameField() : destination.render({ autofocus: true })}
-    ${note("plain", NOTES[operation])}`;
+    ${this.renderClusterField()} ${destination.render({ autofocus: true })} ${note("plain", NOTES[operation])}`;
     return renderReviewForm(this, fields, { isValid: () => this.isValid, openReview: () => this.openReview() });
   }
 
@@ -108,24 +105,8 @@ export class TransferDialog extends Dialog {
     return selectField("Cluster", destination.cluster, clusterChoices, (cluster) => destination.setCluster(cluster));
   }
 
-  private renderNameField(): TemplateResult {
-    const parent = parentOf(this.path);
-    return this.destination.render({
-      label: "New name",
-      value: this.newName,
-      autofocus: true,
-      prefix: renderZnodePath(parent === ROOT ? ROOT : `${parent}/`),
-      onInput: (name) => {
-        this.newName = name;
-        this.destination.edit(siblingPath(this.path, name));
-      },
-    });
-  }
-
   private getDestinationError(destination: string): string {
     const { path } = this;
-    const nameError = this.operation === "rename" ? getNameError(parentOf(path), this.newName) : "";
-    if (nameError) return nameError;
     if (destination === path) return "The destination is the same as the source.";
     if (isInSubtree(path, destination)) return "The destination cannot be inside the source.";
     return isInSubtree(destination, path) ? "The destination cannot be an ancestor of the source." : "";

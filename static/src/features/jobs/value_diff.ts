@@ -11,7 +11,8 @@ import { truncateName } from "../../format/truncated_names";
 import type { ErrorInfo } from "../../live/protocol";
 import { aclList } from "../../ui/acl_list";
 import { AppComponent } from "../../ui/app_component";
-import { errorNote } from "../../ui/form";
+import { Dialog } from "../../ui/dialog";
+import { errorNote, form, formButtons } from "../../ui/form";
 import type { Services } from "../../ui/services";
 import { renderWriteWarning } from "../../ui/write_warning";
 import { type Comparison, type DiffSide, haveSameAcl, loadComparison } from "./comparison";
@@ -48,6 +49,33 @@ const PRIVATE_DATA_PROBLEM: ErrorInfo = {
 };
 
 type OptionalButton = TemplateResult | typeof nothing;
+
+/** Asks before one side of a diff is overwritten. */
+@customElement("zs-overwrite-dialog")
+class OverwriteDialog extends Dialog {
+  readonly kind = "overwrite";
+  override readonly titleId = "overwrite-title";
+
+  constructor(
+    private readonly side: DiffSide,
+    private readonly changesAcl: boolean,
+    private readonly write: () => void,
+  ) {
+    super();
+  }
+
+  protected override render(): TemplateResult {
+    const { path } = this.side;
+    const content = html`<h2 id=${this.titleId}>Overwrite this znode?</h2>
+      <p>${renderZnodePath(path)} gets the ${this.changesAcl ? "data and the ACL" : "data"} of the other side.</p>
+      ${renderWriteWarning(this.view, path)}
+      ${formButtons({ label: "Overwrite", destructive: true, focus: "cancel", onCancel: this.close })}`;
+    return form(content, () => {
+      this.close();
+      this.write();
+    });
+  }
+}
 
 /** Shows both values of a difference side by side, and lets the user replace one with the other. */
 @customElement("zs-value-diff")
@@ -126,9 +154,13 @@ export class ValueDiff extends AppComponent {
     const permission = to.exists ? "znode.set" : "subtree.copy";
     if (!this.services.permissions.paths.allows(permission, to.path)) return nothing;
     const scope = this.dryRun ? pluralize(this.dryRun.report?.counts["create"] ?? 0, "znode") : "recursively";
-    const write = haveSameAcl(from, to, this.difference) ? "Write to" : "Write with its ACL to";
+    const changesAcl = !haveSameAcl(from, to, this.difference);
+    const write = changesAcl ? "Write with its ACL to" : "Write to";
     const verb = to.exists ? write : `Copy ${scope} to`;
-    return this.renderButton(`${verb} ${truncateName(to.path)}`, () => void this.write(from, to));
+    const run = () => void this.write(from, to);
+    const ask = () => this.services.dialogs.openOverlay(new OverwriteDialog(to, changesAcl, run));
+    // A copy asks by showing its dry run.
+    return this.renderButton(`${verb} ${truncateName(to.path)}`, to.exists ? ask : run);
   }
 
   private renderRestoreButton({ path }: DiffSide): OptionalButton {

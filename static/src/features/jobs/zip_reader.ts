@@ -1,4 +1,4 @@
-// Reads individual files from a zip archive, to preview an upload. The backend has already validated the archive.
+// Reads individual files from a zip archive, to preview an upload. Validating the archive is left to the backend.
 //
 // A zip consists of the files, each after a local header, then the central directory, which has a central header for
 // each file, and finally the end record, which locates the central directory. For the offsets of their fields, see
@@ -36,6 +36,18 @@ export async function findZippedZnode(zip: Blob, path: string): Promise<Uint8Arr
   if (entry) return readEntry(zip, entry);
   const isDirectory = name === "" || [...entries.keys()].some((other) => other.startsWith(`${name}/`));
   return isDirectory ? new Uint8Array() : null;
+}
+
+/** Every kind of record starts with "PK", and no export does. */
+export async function isZip(file: Blob): Promise<boolean> {
+  return (await file.slice(0, 2).text()) === "PK";
+}
+
+/** Returns the sorted paths of the files that become znodes of the same name, or none if the zip cannot be read. */
+export async function listZippedFiles(zip: Blob): Promise<string[]> {
+  const entries = await readEntries(zip).catch(() => new Map<string, ZipEntry>());
+  const isZnodeName = (name: string) => name !== "" && name !== DATA_FILE && !name.startsWith(".");
+  return [...entries.keys()].filter((path) => path.split("/").every(isZnodeName)).sort();
 }
 
 /** Maps each file name in the zip to its entry. */

@@ -4,7 +4,7 @@ import { isOnDemand } from "../../live/on_demand";
 import type { ErrorInfo } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
 import { glyph, icon } from "../../ui/icons";
-import { currentTargets, rootBar } from "../znodes";
+import { rootBar } from "../znodes";
 import "./on_demand";
 import { renderColumnHeaders } from "./row_element";
 import "./search_box";
@@ -129,9 +129,18 @@ export class TreePanel extends AppComponent {
     const { znodeSelection: selection, znodeActions } = this.services;
     if (!selection.size) return nothing;
     const actions = znodeActions.available(selection.paths).filter((action) => action.supportsMultiple);
-    const buttons = actions.map(({ id, effect, icon: iconId, label }) => {
-      const run = (): void => znodeActions.run(id, currentTargets(this.view, selection), this.view);
-      return html`<button type="button" class="btn-quiet" data-impact=${effect} @click=${run}>
+    const buttons = actions.map((action) => {
+      const { id, effect, icon: iconId, label } = action;
+      const reason = znodeActions.getDisabledReason(action, selection.all, this.view);
+      const run = (): void => znodeActions.run(id, selection.all, this.view);
+      return html`<button
+        type="button"
+        class="btn-quiet"
+        data-impact=${effect}
+        ?disabled=${reason !== ""}
+        data-tooltip=${reason || nothing}
+        @click=${run}
+      >
         ${icon(iconId)}${selection.size === 1 ? label : (BULK_ACTION_LABELS[id] ?? label)}
       </button>`;
     });

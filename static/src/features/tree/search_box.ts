@@ -1,5 +1,5 @@
 import { html, nothing, type TemplateResult } from "lit";
-import { customElement } from "lit/decorators.js";
+import { customElement, state } from "lit/decorators.js";
 import { guard } from "lit/directives/guard.js";
 import { live } from "lit/directives/live.js";
 import { repeat } from "lit/directives/repeat.js";
@@ -38,6 +38,8 @@ export function focusTreeSearch(): void {
  */
 @customElement("zs-tree-search")
 export class TreeSearchBox extends AppComponent {
+  @state() private areOptionsRequested = false;
+
   /** While the field is empty, a fingerprint of the inputs of the last render. Otherwise null. */
   private emptyRenderFingerprint: string | null = null;
 
@@ -75,6 +77,10 @@ export class TreeSearchBox extends AppComponent {
     return this.services.znodeSearch;
   }
 
+  private get isOptionOn(): boolean {
+    return this.search.mode !== "substring" || this.search.fieldFilter !== null;
+  }
+
   private get finder(): PathFinder {
     return this.services.tree.finder;
   }
@@ -101,7 +107,7 @@ export class TreeSearchBox extends AppComponent {
       return true;
     }
     const previous = this.emptyRenderFingerprint;
-    this.emptyRenderFingerprint = JSON.stringify([mode, fieldFilter, this.finder.message]);
+    this.emptyRenderFingerprint = JSON.stringify([mode, fieldFilter, this.areOptionsRequested, this.finder.message]);
     return this.emptyRenderFingerprint !== previous;
   }
 
@@ -192,7 +198,7 @@ export class TreeSearchBox extends AppComponent {
     const playbackNote = html`<p class="search-status">Search uses the live tree, not the selected point in time.</p>`;
     const statusClass = finder.hasFailed ? "failed" : "";
     return html`<div class="tree-search">
-      ${this.renderField(hits)} ${this.renderSearchOptions()}
+      ${this.renderField(hits)} ${this.areOptionsRequested || this.isOptionOn ? this.renderSearchOptions() : nothing}
       <p class="search-field-status ${statusClass}" id="goto-status" role="status">${finder.message}</p>
       ${search.text && showsPastOfLiveCluster ? playbackNote : nothing}
       ${search.isPath && !finder.message ? html`<p class="search-hint">Press Enter to go to this path.</p>` : nothing}
@@ -226,13 +232,31 @@ export class TreeSearchBox extends AppComponent {
         @keydown=${this.handleKeyDown}
       />
       ${text ? clearButton : html`<kbd aria-hidden="true">/</kbd>`}
+      <button
+        type="button"
+        class="search-field-options"
+        aria-label="Match options"
+        data-tooltip="Match options"
+        aria-expanded=${this.areOptionsRequested || this.isOptionOn}
+        ?disabled=${this.isOptionOn}
+        @click=${this.toggleOptions}
+      >
+        ${icon("i-settings")}
+      </button>
     </form>`;
   }
+
+  private readonly toggleOptions = (): void => {
+    this.areOptionsRequested = !this.areOptionsRequested;
+    focusTreeSearch();
+  };
 
   private renderSearchOptions(): TemplateResult {
     const fieldButtons = renderFieldButtons(this.search);
     const modeButtons = renderModeButtons(this.search);
-    return html`<div class="search-options" @mousedown=${keepFocus}>
+    // Turning off the last option must not remove the button that has the focus.
+    const keepOpen = () => (this.areOptionsRequested = true);
+    return html`<div class="search-options" @mousedown=${keepFocus} @click=${{ handleEvent: keepOpen, capture: true }}>
       <span role="group" aria-label="Search in">${fieldButtons}</span>
       <span role="group" aria-label="Match mode">${modeButtons}</span>
     </div>`;

@@ -26,7 +26,7 @@ const TYPE_AHEAD_TIMEOUT_MS = 800;
 /** The letters need Shift, because type-ahead takes them otherwise. It ignores case, so no name needs these keys. */
 const ACTION_KEYS: Record<string, ZnodeActionId> = {
   Delete: "delete",
-  F2: "rename",
+  F2: "move",
   Insert: "create",
   "Shift+N": "create",
   "Shift+E": "edit",
@@ -215,10 +215,7 @@ export class TreeInput {
   private getTargets(line: TreeLine): ActionTarget[] {
     const { checkedZnodes } = this;
     // As in a file manager, an action on an unchecked znode ignores the checked ones.
-    if (isLoaded(line) && !checkedZnodes.has(line.path)) {
-      const { children = 0, kind, unreadable = false, redacted = false } = line.row;
-      return [{ path: line.path, children, ephemeral: kind === "ephemeral", unreadable, redacted }];
-    }
+    if (isLoaded(line) && !checkedZnodes.has(line.path)) return [toSelectedZnode(line)];
     return checkedZnodes.size ? currentTargets(this.host.view, checkedZnodes) : [];
   }
 }
@@ -233,7 +230,8 @@ function isLoaded(line: TreeLine | undefined): line is LoadedLine {
 }
 
 function toSelectedZnode({ path, row }: LoadedLine): SelectedZnode {
-  return { path, version: row.version ?? 0, czxid: row.czxid ?? "", children: row.children ?? 0 };
+  const { version = 0, czxid = "", children = 0, kind, unreadable = false, redacted = false } = row;
+  return { path, version, czxid, children, ephemeral: kind === "ephemeral", unreadable, redacted };
 }
 
 /**

@@ -7,8 +7,8 @@ import { truncateName } from "../../format/truncated_names";
 import { formatPrefixes, type PathPermissions } from "../../live/permissions";
 import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
-import { glyph, icon, severityMeter } from "../../ui/icons";
-import { ACTION_GROUPS, type ActionTarget, getZnodeAction } from "./actions";
+import { glyph, icon } from "../../ui/icons";
+import { type ActionTarget, getZnodeAction } from "./actions";
 import type { ActionMenuItem, ActionMenuState, ZnodeActions } from "./znode_actions";
 import "./action_menu.css";
 
@@ -44,14 +44,6 @@ export class ActionMenu extends AppComponent {
   protected override render(): TemplateResult | typeof nothing {
     const { menu } = this.services.znodeActions;
     if (!menu) return nothing;
-    const groups = ACTION_GROUPS.map(({ effect, title, severity }) => {
-      const items = menu.items.filter(({ action }) => action.effect === effect);
-      if (!items.length) return nothing;
-      return html`<div class="menu-group" role="group" aria-label=${title} data-impact=${effect}>
-        <h3 aria-hidden="true">${severityMeter(severity)}${title}</h3>
-        ${items.map((item) => this.renderItem(menu, item))}
-      </div>`;
-    });
     return html`<div
       class="menu"
       role="menu"
@@ -60,7 +52,7 @@ export class ActionMenu extends AppComponent {
       @contextmenu=${(event: Event) => event.preventDefault()}
     >
       <p class="menu-title" aria-hidden="true">${truncateName(menu.title, 60)}</p>
-      <div class="menu-groups">${groups}</div>
+      ${menu.items.map((item) => this.renderItem(menu, item))}
     </div>`;
   }
 
@@ -77,13 +69,15 @@ export class ActionMenu extends AppComponent {
   }
 
   private renderItem(menu: ActionMenuState, item: ActionMenuItem): TemplateResult {
-    const { action, description, disabledReason } = item;
+    const { action, disabledReason } = item;
     const handleClick = (): void => {
       if (disabledReason) return;
       this.services.znodeActions.closeMenu();
       this.services.znodeActions.run(action.id, menu.targets, this.view);
     };
-    const text = html`<span><b>${action.label}</b><small>${disabledReason || description}</small></span>`;
+    const text = html`<span
+      ><b>${action.label}</b>${disabledReason ? html`<small>${disabledReason}</small>` : nothing}</span
+    >`;
     const key = action.key && !disabledReason ? html`<kbd aria-hidden="true">${action.key}</kbd>` : nothing;
     return html`<button
       type="button"
@@ -172,7 +166,7 @@ export class ZnodeActionBar extends AppComponent {
     const { target } = this;
     const { znodeActions } = this.services;
     if (!znodeActions.isAvailable("create", target.path)) return nothing;
-    if (getZnodeAction("create").getDisabledReason(target)) return nothing;
+    if (getZnodeAction("create").getDisabledReason(target, this.services.permissions.paths)) return nothing;
     const create = (): void => znodeActions.run("create", [target], this.view);
     return html`<button type="button" class="btn-quiet" ?disabled=${this.view.connection.stale} @click=${create}>
       ${icon("i-plus")}Create child…

@@ -4,17 +4,10 @@ import { ROOT } from "../../format/paths";
 import type { PathPermissions } from "../../live/permissions";
 import type { ZnodeActionId } from "../../live/view";
 
-/** The sections of the action menu, from harmless to destructive. */
-export const ACTION_GROUPS = [
-  { effect: "reads", title: "Read-only", severity: 0 },
-  { effect: "adds", title: "Create", severity: 1 },
-  { effect: "changes", title: "Modify", severity: 2 },
-  { effect: "deletes", title: "Delete", severity: 3 },
-] as const;
-
 /** The properties of a znode that determine which actions apply to it. */
 export interface ActionTarget {
   path: string;
+  /** Can be 0 for an unreadable znode that has children. */
   children: number;
   ephemeral: boolean;
   /** The ACL does not let Zooscope read the znode. */
@@ -27,15 +20,14 @@ export interface ZnodeAction {
   id: ZnodeActionId;
   label: string;
   icon: string;
-  effect: (typeof ACTION_GROUPS)[number]["effect"];
+  effect: "reads" | "changes" | "deletes";
   /** The label of the keyboard shortcut, or "" if there is none. */
   key: string;
   /** Whether the action can apply to several selected znodes at once. */
   supportsMultiple: boolean;
   isPermitted(permissions: PathPermissions, path: string): boolean;
-  /** Returns why no user can run the action on this znode, or "" if there is no such reason. */
-  getDisabledReason(target: ActionTarget): string;
-  describe(target: ActionTarget): string;
+  /** Returns why the action cannot run on this znode, or "" if there is no such reason. */
+  getDisabledReason(target: ActionTarget, permissions: PathPermissions): string;
 }
 
 const ACTIONS: readonly ZnodeAction[] = [
@@ -48,74 +40,16 @@ const ACTIONS: readonly ZnodeAction[] = [
     supportsMultiple: true,
     isPermitted: () => true,
     getDisabledReason: () => "",
-    describe: () => "Copy the path to the clipboard.",
-  },
-  {
-    id: "compare",
-    label: "Diff…",
-    icon: "i-compare",
-    effect: "reads",
-    key: "",
-    supportsMultiple: false,
-    isPermitted: () => true,
-    getDisabledReason: rejectUnreadable,
-    describe: () => "Against another subtree, an export, or an earlier time.",
-  },
-  {
-    id: "identity",
-    label: "View as another identity…",
-    icon: "i-eye",
-    effect: "reads",
-    key: "",
-    supportsMultiple: false,
-    isPermitted: (permissions) => permissions.allowsAnywhere("identity.use"),
-    getDisabledReason: () => "",
-    describe: () => "Check another ZooKeeper user’s permissions.",
-  },
-  {
-    id: "export",
-    label: "Export…",
-    icon: "i-export",
-    effect: "reads",
-    key: "",
-    supportsMultiple: true,
-    isPermitted: (permissions, path) => permissions.allows("subtree.export", path),
-    getDisabledReason: rejectUnreadable,
-    describe: ({ children }) => `Download the ${children > 0 ? "subtree" : "znode"} as JSON lines or a zip.`,
   },
   {
     id: "create",
     label: "Create child…",
     icon: "i-plus",
-    effect: "adds",
+    effect: "changes",
     key: "Shift+N",
     supportsMultiple: false,
     isPermitted: (permissions, path) => permissions.allows("znode.create", path),
     getDisabledReason: rejectEphemeral,
-    describe: () => "Choose its type, data and ACL.",
-  },
-  {
-    id: "copy",
-    label: "Copy to…",
-    icon: "i-copy",
-    effect: "adds",
-    key: "",
-    supportsMultiple: false,
-    isPermitted: (permissions) => permissions.allowsAnywhere("subtree.copy") || permissions.copyTargets.length > 0,
-    getDisabledReason: (target) => rejectRoot(target) || rejectUnreadable(target),
-    describe: ({ children }) =>
-      children > 0 ? "Copy the subtree to another path." : "Copy the znode to another path.",
-  },
-  {
-    id: "import",
-    label: "Import here…",
-    icon: "i-import",
-    effect: "adds",
-    key: "",
-    supportsMultiple: false,
-    isPermitted: (permissions, path) => permissions.allowsInSubtree("subtree.import", path),
-    getDisabledReason: rejectEphemeral,
-    describe: () => "Load an export file, with a dry run first.",
   },
   {
     id: "edit",
@@ -126,7 +60,6 @@ const ACTIONS: readonly ZnodeAction[] = [
     supportsMultiple: false,
     isPermitted: (permissions, path) => permissions.allows("znode.set", path),
     getDisabledReason: (target) => (target.redacted ? "The data is redacted." : rejectUnreadable(target)),
-    describe: () => "Saves only if the version is unchanged.",
   },
   {
     id: "acl",
@@ -137,40 +70,56 @@ const ACTIONS: readonly ZnodeAction[] = [
     supportsMultiple: true,
     isPermitted: (permissions, path) => permissions.allows("znode.acl", path),
     getDisabledReason: () => "",
-    describe: ({ children }) => (children > 0 ? "Set permissions, optionally recursively." : "Set permissions."),
   },
   {
-    id: "rename",
-    label: "Rename…",
+    id: "move",
+    label: "Rename or move…",
     icon: "i-rename",
     effect: "changes",
     key: "F2",
     supportsMultiple: false,
     isPermitted: (permissions, path) => permissions.allowsInSubtree("subtree.move", path),
     getDisabledReason: (target) => rejectRoot(target) || rejectUnreadable(target),
-    describe: () => "Copies, then deletes the original.",
   },
   {
-    id: "move",
-    label: "Move to…",
-    icon: "i-move",
+    id: "copy",
+    label: "Copy to…",
+    icon: "i-copy",
     effect: "changes",
-    key: "Shift+M",
+    key: "",
     supportsMultiple: false,
-    isPermitted: (permissions, path) => permissions.allowsInSubtree("subtree.move", path),
+    isPermitted: (permissions) => permissions.allowsAnywhere("subtree.copy") || permissions.copyTargets.length > 0,
     getDisabledReason: (target) => rejectRoot(target) || rejectUnreadable(target),
-    describe: () => "Copies, then deletes the original.",
   },
   {
-    id: "upload",
-    label: "Upload directory…",
+    id: "compare",
+    label: "Diff…",
+    icon: "i-compare",
+    effect: "reads",
+    key: "",
+    supportsMultiple: false,
+    isPermitted: () => true,
+    getDisabledReason: rejectUnreadable,
+  },
+  {
+    id: "export",
+    label: "Export…",
+    icon: "i-export",
+    effect: "reads",
+    key: "",
+    supportsMultiple: true,
+    isPermitted: (permissions, path) => permissions.allows("subtree.export", path),
+    getDisabledReason: rejectUnreadable,
+  },
+  {
+    id: "import",
+    label: "Import…",
     icon: "i-import",
     effect: "changes",
     key: "",
     supportsMultiple: false,
     isPermitted: (permissions, path) => permissions.allowsInSubtree("subtree.import", path),
     getDisabledReason: rejectEphemeral,
-    describe: () => "Write files or a zip, with a diff first.",
   },
   {
     id: "restore",
@@ -181,7 +130,16 @@ const ACTIONS: readonly ZnodeAction[] = [
     supportsMultiple: false,
     isPermitted: (permissions, path) => permissions.allowsRestore(path),
     getDisabledReason: rejectUnreadable,
-    describe: () => "To an earlier time, with a preview first.",
+  },
+  {
+    id: "identity",
+    label: "View as another identity…",
+    icon: "i-eye",
+    effect: "reads",
+    key: "",
+    supportsMultiple: false,
+    isPermitted: (permissions) => permissions.allowsAnywhere("identity.use"),
+    getDisabledReason: () => "",
   },
   {
     id: "delete",
@@ -190,31 +148,10 @@ const ACTIONS: readonly ZnodeAction[] = [
     effect: "deletes",
     key: "Del",
     supportsMultiple: true,
-    isPermitted: (permissions, path) => permissions.allows("znode.delete", path),
-    getDisabledReason: (target) => rejectRoot(target) || rejectIfHasChildren(target),
-    describe: () => "Deletes only if the version is unchanged.",
-  },
-  {
-    id: "delete-filtered",
-    label: "Delete by filter…",
-    icon: "i-x",
-    effect: "deletes",
-    key: "",
-    supportsMultiple: false,
-    isPermitted: (permissions, path) => permissions.allowsInSubtree("subtree.delete", path),
-    getDisabledReason: (target) => rejectRoot(target) || rejectUnreadable(target) || rejectIfChildless(target),
-    describe: () => "By name, age or count, with a dry run first.",
-  },
-  {
-    id: "delete-recursively",
-    label: "Delete recursively…",
-    icon: "i-x",
-    effect: "deletes",
-    key: "",
-    supportsMultiple: false,
-    isPermitted: (permissions, path) => permissions.allowsInSubtree("subtree.delete", path),
-    getDisabledReason: (target) => rejectRoot(target) || rejectIfChildless(target),
-    describe: () => "Deletes the znode and all descendants.",
+    isPermitted: (permissions, path) =>
+      permissions.allows("znode.delete", path) || permissions.allowsInSubtree("subtree.delete", path),
+    getDisabledReason: (target, permissions) =>
+      rejectRoot(target) || rejectUnreadable(target) || rejectForbiddenDeletion(target, permissions),
   },
 ];
 
@@ -242,10 +179,8 @@ function rejectUnreadable({ unreadable }: ActionTarget): string {
   return unreadable ? "Zooscope has no read access." : "";
 }
 
-function rejectIfHasChildren({ children }: ActionTarget): string {
-  return children > 0 ? `It has ${pluralize(children, "child", "children")}.` : "";
-}
-
-function rejectIfChildless({ children }: ActionTarget): string {
-  return children > 0 ? "" : "It has no children.";
+function rejectForbiddenDeletion({ path, children }: ActionTarget, permissions: PathPermissions): string {
+  if (children === 0) return permissions.allows("znode.delete", path) ? "" : "You may delete only subtrees here.";
+  if (permissions.allowsInSubtree("subtree.delete", path)) return "";
+  return `It has ${pluralize(children, "child", "children")}, and you may not delete this subtree.`;
 }

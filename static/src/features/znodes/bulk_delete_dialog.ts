@@ -25,6 +25,7 @@ const UNCHECKABLE_VERSION: ErrorInfo = {
   message: "Its version is -1, so ZooKeeper cannot check whether it has changed.",
   hint: "Delete it individually.",
 };
+const UNREADABLE: ErrorInfo = { code: "acl-denied", message: "Zooscope has no read access.", hint: "" };
 const ALREADY_DELETED: ErrorInfo = { code: "no-znode", message: "It was already deleted.", hint: "" };
 
 const LEAF_RULE = "A znode without children is deleted only if it has not changed since you selected it.";
@@ -154,6 +155,8 @@ export class BulkDeleteDialog extends Dialog {
     const znode = this.znodes.find((candidate) => candidate.path === path);
     if (!size?.exists || !znode) return { ok: false, error: ALREADY_DELETED };
     if (hasChildren(size)) return this.deleteSubtree(path);
+    // The ACL can have changed since the znode was selected.
+    if (size.unreadable) return { ok: false, error: UNREADABLE };
     const { version, czxid } = znode;
     if (version === ANY_VERSION) return { ok: false, error: UNCHECKABLE_VERSION };
     return this.services.api.request("DELETE", "/api/znodes", { query: { path, version, czxid } });

@@ -10,13 +10,13 @@ import { formatZnodeKind } from "../../format/znode_labels";
 import type { Stat } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
 import { FormController, note, pathHeading } from "../../ui/form";
-import { checkbox, radioGroup, textField } from "../../ui/form_fields";
+import { checkbox, foldedOptions, radioGroup, textField } from "../../ui/form_fields";
 import { glyph } from "../../ui/icons";
 import { ZnodeSubscription } from "../../ui/topic_controller";
 import { renderWriteWarning } from "../../ui/write_warning";
 import { type AclDraft, fetchAcl, getAclError, READ_ONLY_ACL, toDraftEntry, toRequestEntry } from "./acl";
 import { renderAclForm } from "./acl_form";
-import { DataInput, renderDataField } from "./data_field";
+import { DataField } from "./data_field";
 import { parseDuration } from "./parse_duration";
 
 const MAX_SEQUENCE_NUMBER = 2 ** 31 - 1;
@@ -46,11 +46,11 @@ export class CreateDialog extends Dialog {
   @state() private mode: CreateMode = "persistent";
   @state() private isSequential = false;
   @state() private ttlText = "10 min";
-  @state() private data = new DataInput();
   @state() private aclPreset: AclPreset = "parent";
   /** The custom ACL, or null until the user edits it. */
   @state() private editedAcl: AclDraft | null = null;
 
+  private readonly data = new DataField(this, () => this.name);
   private readonly parent = new ZnodeSubscription(this, () => this.parentPath);
   /**
    * Watches the znode at the entered path, so that the dialog can report a name that is already taken. While the name
@@ -75,7 +75,7 @@ export class CreateDialog extends Dialog {
   }
 
   override get isDirty(): boolean {
-    const hasData = this.data.text !== "" || this.data.file !== null;
+    const hasData = this.data.input.text !== "" || this.data.input.file !== null;
     return this.name !== "" || hasData || (this.aclPreset === "custom" && this.editedAcl !== null);
   }
 
@@ -119,21 +119,30 @@ export class CreateDialog extends Dialog {
 
   private get isValid(): boolean {
     if (this.mode === "ttl" && this.ttlMs === null) return false;
-    return !this.nameError && !this.data.error && !(this.acl && getAclError(this.acl));
+    return !this.nameError && !this.data.input.error && !(this.acl && getAclError(this.acl));
   }
 
   protected override render(): TemplateResult {
-    const { parentPath, mode } = this;
+    const { parentPath } = this;
     const isParentDeleted = this.parent.exists === false;
     return this.form.render(
       html`${pathHeading("Create a child of", parentPath)}
       ${isParentDeleted ? note("unknown", html`${renderZnodePath(parentPath)} has been deleted.`) : nothing}
       ${this.renderNameField()} ${this.renderParentsCheckbox()} ${renderWriteWarning(this.view, this.path)}
-      ${radioGroup("kind", "Type", mode, MODE_CHOICES, this.setMode)}
+      ${this.data.render()} ${this.renderFoldedOptions()}`,
+      { label: this.data.syntaxWarning ? "Create anyway" : "Create" },
+    );
+  }
+
+  private renderFoldedOptions(): TemplateResult {
+    const { mode, aclPreset } = this;
+    const type = formatZnodeKind(mode, this.isSequential);
+    const acl = aclPreset === "parent" ? "parent’s ACL" : `${aclPreset} ACL`;
+    return foldedOptions(
+      [this.data.input.format, type, mode === "ttl" ? this.ttlText : "", acl],
+      html`${this.data.renderFormats()} ${radioGroup("kind", "Type", mode, MODE_CHOICES, this.setMode)}
       ${mode === "ttl" ? this.renderTtlField() : nothing}
-      ${mode === "container" ? nothing : this.renderSequentialCheckbox()}
-      ${renderDataField(this.data, (data) => (this.data = data))} ${this.renderAclFields()}`,
-      { label: "Create" },
+      ${mode === "container" ? nothing : this.renderSequentialCheckbox()} ${this.renderAclFields()}`,
     );
   }
 
@@ -155,7 +164,8 @@ export class CreateDialog extends Dialog {
   private renderExpectedName(): TemplateResult | string {
     // The sequence number is predicted from the Stat of the direct parent. If the name contains a "/", the direct
     // parent is not `parentPath`, so its Stat is unknown.
-    const expectedName = this.name.includes("/") ? null : predictSequentialName(this.name, this.parent.value?.stat);
+    const isStatUnknown = this.name.includes("/") || this.parent.value?.unreadable;
+    const expectedName = isStatUnknown ? null : predictSequentialName(this.name, this.parent.value?.stat);
     if (expectedName === null) return "The server appends a sequence number.";
     return html`Expected name: <bdi class="mono">${escapeInvisible(expectedName)}</bdi>.`;
   }
@@ -228,7 +238,7 @@ export class CreateDialog extends Dialog {
     const { mode, ttlMs } = this;
     return {
       path: this.path,
-      data: this.data.requestData,
+      data: this.data.input.requestData,
       kind: mode,
       sequential: this.isSequential,
       parents: this.createParents,

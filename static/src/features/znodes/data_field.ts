@@ -1,12 +1,14 @@
 // The field for the data of a new znode, which is typed or read from a file.
-import { html, type TemplateResult } from "lit";
-import { live } from "lit/directives/live.js";
+import { Task } from "@lit/task";
+import { html, nothing, type ReactiveController, type TemplateResult } from "lit";
 import { LARGER_VALUE_ADVICE, MAX_DATA_BYTES } from "../../api/client";
 import { toBase64 } from "../../format/bytes";
 import { escapeInvisible } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
+import type { AppComponent } from "../../ui/app_component";
+import type { FieldEditor, FieldSyntax } from "../../ui/editor_launcher";
 
-export type InputFormat = "text" | "json" | "hex" | "base64" | "file";
+export type InputFormat = "text" | "hex" | "base64" | "file";
 
 interface InputFile {
   name: string;
@@ -54,8 +56,6 @@ export class DataInput {
 
   private getSyntaxError(): string {
     switch (this.format) {
-      case "json":
-        return getJsonError(this.text);
       case "hex":
         return getHexError(this.text);
       case "base64":
@@ -82,16 +82,6 @@ function getSizeError(size: number): string {
   return `The data is ${pluralize(size, "byte")}. ${limit} ${LARGER_VALUE_ADVICE}`;
 }
 
-function getJsonError(text: string): string {
-  if (text.trim() === "") return "Enter a JSON value, such as {}.";
-  try {
-    JSON.parse(text);
-    return "";
-  } catch (error) {
-    return `This is not valid JSON: ${(error as Error).message}.`;
-  }
-}
-
 function getHexError(text: string): string {
   const invalid = /[^0-9a-f\s]/i.exec(text);
   if (invalid) return `'${invalid[0]}' is not a hex digit (position ${invalid.index + 1}).`;
@@ -109,65 +99,99 @@ function stripWhitespace(text: string): string {
   return text.replace(/\s+/g, "");
 }
 
-const FORMATS: readonly InputFormat[] = ["text", "json", "hex", "base64", "file"];
-const PLACEHOLDERS = { text: "", json: `{"key": "value"}`, hex: "de ad be ef", base64: "aGVsbG8=", file: "" };
+const FORMATS: readonly InputFormat[] = ["text", "hex", "base64", "file"];
 
 /** The hint names only the default limit, because Zooscope cannot find out the servers' actual limit in advance. */
 const LIMIT_HINT = "ZooKeeper accepts about 1 MiB by default (jute.maxbuffer).";
+const LARGE_DATA_BYTES = 500_000;
 
-type ChangeHandler = (input: DataInput) => void;
+/** The field for the data of a new znode. */
+export class DataField implements ReactiveController {
+  input = new DataInput();
+  /** The first syntax error, or "". It is only a warning, because ZooKeeper accepts any bytes. */
+  syntaxWarning = "";
+  private editor: FieldEditor | null = null;
+  private readonly editorClass;
 
-/** Renders the field for the data of a new znode. */
-export function renderDataField(input: DataInput, onChange: ChangeHandler): TemplateResult {
-  const { text, file, size } = input;
-  const isFile = input.format === "file";
-  const isEmpty = isFile ? file === null : text === "";
-  // No error is shown until the user has entered something.
-  const error = isEmpty ? "" : input.error;
-  const sizeText = size === 0 ? "No data" : pluralize(size, "byte");
-  const hint = isFile && isEmpty ? LIMIT_HINT : `${sizeText}. ${LIMIT_HINT}`;
-  const formatButtons = FORMATS.map(
-    (format) =>
-      html`<button
-        type="button"
-        aria-pressed=${format === input.format}
-        @click=${() => onChange(new DataInput(format, text, file))}
-      >
-        ${format === "json" ? "JSON" : format}
-      </button>`,
-  );
-  return html`<fieldset class="payload">
-    <legend>Data</legend>
-    <div class="segments payload-formats" role="group" aria-label="Input format">${formatButtons}</div>
-    ${isFile ? renderFileInput(input, onChange) : renderTextArea(input, error !== "", onChange)}
-    <p class="field-message" id="payload-hint" aria-live="polite" data-invalid=${error !== ""}>${error || hint}</p>
-  </fieldset>`;
-}
+  constructor(
+    private readonly host: AppComponent,
+    private readonly getName: () => string,
+  ) {
+    host.addController(this);
+    this.editorClass = new Task(host, { args: () => [], task: async () => host.services.editor.loadField?.() });
+  }
 
-function renderFileInput({ text, file }: DataInput, onChange: ChangeHandler): TemplateResult {
-  const handleChange = async (event: Event): Promise<void> => {
-    const selectedFile = (event.target as HTMLInputElement).files?.[0];
-    if (selectedFile) onChange(new DataInput("file", text, await readInputFile(selectedFile)));
-  };
-  return html`<label class="payload-file">
-    <input type="file" aria-label="Data file" @change=${handleChange} />
-    <span>${file ? escapeInvisible(file.name) : "No file selected."}</span>
-  </label>`;
-}
+  /** Guesses from the name and the first characters, because the text need not be valid. */
+  private get syntax(): FieldSyntax {
+    const { format, text } = this.input;
+    if (format !== "text") return format === "hex" ? "hex" : "text";
+    // A letter after "[" suggests the section of an INI file.
+    if (this.getName().endsWith(".json") || /^\s*(\{|\[(?![a-z]))/i.test(text)) return "json";
+    return /^\s*</.test(text) ? "xml" : "text";
+  }
 
-function renderTextArea(
-  { format, text, file }: DataInput,
-  isInvalid: boolean,
-  onChange: ChangeHandler,
-): TemplateResult {
-  return html`<textarea
-    rows="4"
-    aria-label="Data"
-    spellcheck="false"
-    placeholder=${PLACEHOLDERS[format]}
-    .value=${live(text)}
-    aria-invalid=${isInvalid}
-    aria-describedby="payload-hint"
-    @input=${(event: Event) => onChange(new DataInput(format, (event.target as HTMLTextAreaElement).value, file))}
-  ></textarea>`;
+  hostUpdated(): void {
+    const Editor = this.editorClass.value;
+    if (!Editor || !this.host.isConnected) return;
+    const { syntax } = this;
+    this.editor ??= new Editor(this.host.querySelector(".payload-editor")!, {
+      text: this.input.text,
+      syntax,
+      eol: "\n",
+      onChange: () => this.update({ text: this.editor!.text }),
+      onValidate: ([issue]) => {
+        this.syntaxWarning = issue ? `Line ${issue.line}: ${issue.message}` : "";
+        this.host.requestUpdate();
+      },
+    });
+    if (this.editor.syntax !== syntax) this.editor.setSyntax(syntax);
+  }
+
+  hostDisconnected(): void {
+    this.editor?.destroy();
+    this.editor = null;
+  }
+
+  render(): TemplateResult {
+    const { format, size } = this.input;
+    const isFile = format === "file";
+    const loadError = this.editorClass.error ? "The editor could not be loaded. Reload the page." : "";
+    const error = this.input.error || this.syntaxWarning || loadError;
+    const hint = `${pluralize(size, "byte")}. ${size > LARGE_DATA_BYTES ? LIMIT_HINT : ""}`;
+    return html`<fieldset class="payload">
+      <legend>Data</legend>
+      <div class="payload-editor" ?hidden=${isFile}></div>
+      ${isFile ? this.renderFileInput() : nothing}
+      <p class="field-message" aria-live="polite" data-invalid=${error !== ""}>${error || hint}</p>
+    </fieldset>`;
+  }
+
+  renderFormats(): TemplateResult {
+    const buttons = FORMATS.map(
+      (format) =>
+        html`<button type="button" aria-pressed=${format === this.input.format} @click=${() => this.update({ format })}>
+          ${format}
+        </button>`,
+    );
+    return html`<fieldset class="payload">
+      <legend>Input format</legend>
+      <div class="segments payload-formats">${buttons}</div>
+    </fieldset>`;
+  }
+
+  private renderFileInput(): TemplateResult {
+    const handleChange = async (event: Event): Promise<void> => {
+      const selectedFile = (event.target as HTMLInputElement).files?.[0];
+      if (selectedFile) this.update({ file: await readInputFile(selectedFile) });
+    };
+    return html`<label class="payload-file">
+      <input type="file" aria-label="Data file" @change=${handleChange} />
+      <span>${escapeInvisible(this.input.file?.name ?? "")}</span>
+    </label>`;
+  }
+
+  private update({ format = this.input.format, text = this.input.text, file = this.input.file }): void {
+    this.input = new DataInput(format, text, file);
+    this.host.requestUpdate();
+  }
 }

@@ -16,6 +16,7 @@ import { ZnodeSubscription } from "../../ui/topic_controller";
 import { renderWriteWarning } from "../../ui/write_warning";
 import { BackupController, type FollowUp, JobDialog } from "../jobs";
 import { DeletePlans } from "./delete_plans";
+import { FilteredDeleteDialog } from "./filtered_delete_dialog";
 
 /** Identifies one value of one znode. The version alone is ambiguous, because a re-created znode starts at 0 again. */
 interface ZnodeRevision {
@@ -55,18 +56,24 @@ export class RecursiveDeleteDialog extends Dialog {
     const setConfirmation = (text: string): void => {
       this.confirmation = text;
     };
+    // The filter has its own dialog and endpoint, so that clearing it can never delete the whole subtree.
+    const openFilter = (): void => this.services.dialogs.open(new FilteredDeleteDialog(path));
     return this.form.render(
-      html`${pathHeading("Delete", path, " recursively?")} ${this.counter.render()} ${this.hiddenAcls.renderForExport()}
-      ${
-        dryRun
-          ? html`<details>
-              <summary>Znodes to delete</summary>
-              <zs-job-report .job=${dryRun}></zs-job-report>
-            </details>`
-          : nothing
-      }
-      ${this.backup.render()} ${plans.render()}
-      ${confirmPathField("To confirm, type the path", path, this.confirmation, setConfirmation, { autofocus: true })}`,
+      html`${pathHeading("Delete", path, " recursively?")}
+        <p class="field-message">
+          <button type="button" class="link" @click=${openFilter}>Delete only some children…</button>
+        </p>
+        ${this.counter.render()} ${this.hiddenAcls.renderForExport()}
+        ${
+          dryRun
+            ? html`<details>
+                <summary>Znodes to delete</summary>
+                <zs-job-report .job=${dryRun}></zs-job-report>
+              </details>`
+            : nothing
+        }
+        ${this.backup.render()} ${plans.render()}
+        ${confirmPathField("To confirm, type the path", path, this.confirmation, setConfirmation, { autofocus: true })}`,
       {
         label: dryRun ? `Delete ${pluralize(plans.countZnodes(path) ?? 0, "znode")}` : "Delete",
         destructive: true,
@@ -150,6 +157,12 @@ export class DeleteDialog extends Dialog {
     if (this.znode.exists === false) {
       return messageDialog("Not found", html`<p>${renderZnodePath(path)} no longer exists.</p>`, this.close);
     }
+    if (znode?.unreadable) {
+      const message = html`<p>
+        Zooscope cannot read ${renderZnodePath(path)}, so it could not restore it after a deletion.
+      </p>`;
+      return messageDialog("No read access", message, this.close);
+    }
     const difference = compareRevisions(accepted, displayed);
     const changeWarning = `The znode just changed from version ${accepted?.version} to version ${displayed?.version}.`;
     return this.form.render(
@@ -229,9 +242,9 @@ function renderWarning(content: TemplateResult | string): TemplateResult {
   return note("unknown", content);
 }
 
-/** Returns null if the znode has not loaded or does not exist. */
+/** Returns null if the znode has not loaded, does not exist or is unreadable. */
 function getRevision(znode: Znode | null): ZnodeRevision | null {
-  if (!znode?.exists) return null;
+  if (!znode?.exists || znode.unreadable) return null;
   const { version = 0, czxid = "", mzxid = "" } = znode.stat ?? {};
   return { version, czxid, mzxid };
 }

@@ -2,23 +2,23 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import type { RequestOf } from "../../api/client";
 import type { Job, JobResponse } from "../../api/endpoints";
+import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";
 import { truncateName } from "../../format/truncated_names";
 import { isOnDemand } from "../../live/on_demand";
 import { Dialog } from "../../ui/dialog";
 import { FormController, note, pathHeading } from "../../ui/form";
 import { checkbox, confirmPathField, textField } from "../../ui/form_fields";
-import { BackupController, type FollowUp, JobDialog } from "../jobs";
+import { BackupController, type FollowUp, JobDialog, renderWriteWarnings } from "../jobs";
 import { parseDuration } from "./parse_duration";
 import "./filtered_delete.css";
 
 export type DeleteFilter = RequestOf<"POST", "/api/jobs/delete-filtered">["body"];
 
-/** Deletes the znodes that a dry run has matched, once the user has typed the path to confirm. */
+/** Lists the znodes that a dry run has matched, and deletes them once the user has typed the path to confirm. */
 @customElement("zs-filtered-delete-confirmation")
 export class FilteredDeleteConfirmation extends Dialog {
-  /** Reuses the styles of the recursive delete dialog. */
-  readonly kind = "delete-recursively";
+  readonly kind = "delete-filtered";
 
   @state() private confirmation = "";
 
@@ -37,6 +37,7 @@ export class FilteredDeleteConfirmation extends Dialog {
   constructor(
     private readonly filter: DeleteFilter,
     private readonly dryRun: Job,
+    private readonly changeFilter: () => void,
   ) {
     super();
   }
@@ -50,7 +51,13 @@ export class FilteredDeleteConfirmation extends Dialog {
     };
     return this.form.render(
       html`${pathHeading(`${label} under`, path, "?")}
-        <p>Znodes that have changed or appeared since the dry run are skipped. You can stop the job at any time.</p>
+        <p class="job-status">${escapeInvisible(this.dryRun.message)}</p>
+        ${renderWriteWarnings([this.dryRun])}
+        <zs-job-report .job=${this.dryRun}></zs-job-report>
+        <p class="field-message">
+          Znodes that have changed or appeared since the dry run are skipped.
+          <button type="button" class="link" @click=${this.changeFilter}>Change filter…</button>
+        </p>
         ${isOnDemand(this.view) ? nothing : this.renderHistoryWarning(count)} ${this.backup.render()}
         ${confirmPathField("To confirm, type the path", path, this.confirmation, setConfirmation, { autofocus: true })}`,
       { label, destructive: true, pendingLabel: this.backup.pendingLabel },
@@ -100,7 +107,7 @@ export class FilteredDeleteDialog extends Dialog {
     describe: () => `Dry run under ${truncateName(this.path)}`,
     isValid: () => this.filter !== null,
     send: () => this.services.jobs.start("/api/jobs/delete-filtered", { body: { ...this.filter!, dry_run: true } }),
-    onSuccess: ({ job }) => this.services.dialogs.open(new JobDialog(job.id, { getFollowUps: this.getFollowUps })),
+    onSuccess: ({ job }) => this.showDryRun(job),
   });
 
   constructor(private readonly path: string) {
@@ -159,7 +166,7 @@ export class FilteredDeleteDialog extends Dialog {
     });
     return this.form.render(
       html`${pathHeading("Delete by filter under", this.path)}
-        <p>A znode must meet every criterion that you enter. A dry run lists the matches first.</p>
+        <p>The parent stays. A znode must meet every criterion that you enter.</p>
         ${patternField}
         <div class="filter-fields">${ageField} ${keepField} ${depthField}</div>
         ${this.renderCheckboxes()}`,
@@ -191,16 +198,17 @@ export class FilteredDeleteDialog extends Dialog {
     </fieldset>`;
   }
 
-  /** Returns the buttons that appear below the report of the dry run. */
-  private readonly getFollowUps = (dryRun: Job): FollowUp[] => {
+  /** Shows the progress of the dry run. If it finds znodes to delete, the confirmation replaces it. */
+  private showDryRun({ id }: Job): void {
     const { dialogs } = this.services;
     const { filter } = this;
     const back: FollowUp = { label: "Change filter…", variant: "quiet", onClick: () => dialogs.open(this) };
-    const count = dryRun.report?.counts["delete"] ?? 0;
-    if (dryRun.state !== "done" || count === 0 || !filter) return [back];
-    const confirm = () => dialogs.open(new FilteredDeleteConfirmation(filter, dryRun));
-    return [back, { label: `Delete ${pluralize(count, "znode")}…`, variant: "danger", onClick: confirm }];
-  };
+    const onEnd = (dryRun: Job): void => {
+      if (dryRun.state === "done" && dryRun.report?.counts["delete"] && filter)
+        dialogs.open(new FilteredDeleteConfirmation(filter, dryRun, back.onClick));
+    };
+    dialogs.open(new JobDialog(id, { getFollowUps: () => [back], onEnd }));
+  }
 }
 
 /**

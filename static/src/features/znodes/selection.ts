@@ -9,13 +9,10 @@ import type { ActionTarget } from "./actions";
 export const MAX_SELECTED_ZNODES = 500;
 
 /** A znode as it was when it was selected. Bulk deletion fails if the znode has changed since. */
-export interface SelectedZnode {
-  path: string;
+export interface SelectedZnode extends ActionTarget {
   version: number;
   /** Distinguishes the znode from a re-created one with the same path and version. */
   czxid: string;
-  /** The number of children. */
-  children: number;
 }
 
 /** The znodes that are selected in the tree for a bulk action. They are keyed by path, because rows move. */
@@ -84,10 +81,7 @@ export function currentTargets(
   view: Pick<ViewState, "selection" | "store">,
   selection: ZnodeSelection,
 ): ActionTarget[] {
-  if (selection.size) {
-    // The selection does not record whether a znode is ephemeral or unreadable, so both default to false.
-    return selection.all.map(({ path, children }) => ({ path, children, ephemeral: false, unreadable: false }));
-  }
+  if (selection.size) return [...selection.all];
   if (view.selection?.kind !== "znode") return [];
   const { path } = view.selection;
   const target = toActionTarget(path, view.store.value(znodeTopic(path)));

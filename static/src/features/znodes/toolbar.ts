@@ -34,8 +34,7 @@ export class ZnodeToolbar extends AppComponent {
     const targets = hasSelection ? currentTargets(this.view, znodeSelection) : [ROOT_TARGET];
     const path = targets[0]?.path ?? this.inspectedPath ?? ROOT;
     const location = path === ROOT ? "at the root" : html`at <bdi>${escapeInvisible(path)}</bdi>`;
-    // Taking the focus from the search field would hide its options, and move the buttons in the middle of a click.
-    return html`<div class="znode-toolbar" @mousedown=${(event: Event) => event.preventDefault()}>
+    return html`<div class="znode-toolbar">
       ${this.renderButton("create", "New", targets)} ${this.renderButton("import", "Import", targets)}
       ${this.renderButton("export", "Export", targets)}
       <p>${targets.length > 1 ? pluralize(targets.length, "znode") : location}</p>

@@ -1,5 +1,6 @@
 import { pluralize } from "../../format/numbers";
 import { ROOT } from "../../format/paths";
+import { truncateName } from "../../format/truncated_names";
 import { formatZnodeKind } from "../../format/znode_labels";
 import type { Znode } from "../../live/protocol";
 import type { ViewState, ZnodeActionId } from "../../live/view";
@@ -7,7 +8,7 @@ import { copyToClipboard } from "../../ui/clipboard";
 import type { Dialog } from "../../ui/dialog";
 import { Observable } from "../../ui/observable";
 import type { Services } from "../../ui/services";
-import { DiffDialog, ExportDialog, ImportDialog, loadUploadDialog, ReviewDialog, TransferDialog } from "../jobs";
+import { DiffDialog, ExportDialog, loadImportDialog, ReviewDialog, TransferDialog } from "../jobs";
 import { InspectedAcl } from "./acl";
 import { AclDialog, BulkAclDialog } from "./acl_dialog";
 import { type ActionTarget, getZnodeAction, permittedActions, type ZnodeAction } from "./actions";
@@ -68,12 +69,8 @@ type ZnodeActionServices = Pick<
   "store" | "api" | "toasts" | "dialogs" | "permissions" | "editor" | "znodeSelection"
 >;
 
-/** The actions whose dialogs are not in the main bundle. */
-type OnDemandActionId = "upload" | "delete-filtered";
-
 export interface ActionMenuItem {
   action: ZnodeAction;
-  description: string;
   /** Why the item is disabled, or "" if it is enabled. */
   disabledReason: string;
 }
@@ -123,17 +120,18 @@ export class ZnodeActions extends Observable {
     return this.available([path]).some(({ effect }) => effect !== "reads");
   }
 
-  /** Runs an action or opens its dialog. Does nothing if the action is unavailable or disabled. */
+  /** Runs an action or opens its dialog. Ignores an unavailable action, and says why a disabled one cannot run. */
   run(id: ZnodeActionId, targets: readonly ActionTarget[], view: ViewState): void {
     const action = getZnodeAction(id);
     const paths = targets.map(({ path }) => path);
-    const [path] = paths;
-    if (path === undefined || !this.available(paths).includes(action)) return;
-    if (this.getDisabledReason(action, targets, view)) return;
-    if (id === "copy-path") void this.copyPaths(paths);
-    else if (id === "edit") this.services.editor.open?.(path);
-    else if (id === "upload" || id === "delete-filtered") void this.loadDialog(id, path);
-    else if (paths.length === 1) this.services.dialogs.open(this.createDialog(id, path));
+    const [target] = targets;
+    if (!target || !this.available(paths).includes(action)) return;
+    const disabledReason = this.getDisabledReason(action, targets, view);
+    if (disabledReason) this.services.toasts.add("note", disabledReason, "");
+    else if (id === "copy-path") void this.copyPaths(paths);
+    else if (id === "edit") this.services.editor.open?.(target.path);
+    else if (id === "import") void this.openImportDialog(target.path);
+    else if (paths.length === 1) this.services.dialogs.open(this.createDialog(id, target));
     else this.openBulkDialog(id, paths);
   }
 
@@ -160,11 +158,10 @@ export class ZnodeActions extends Observable {
     const [firstTarget] = targets;
     if (!actions.length || !firstTarget) return false;
     const isSingle = targets.length === 1;
-    const items = actions.map((action) => ({
-      action,
-      description: isSingle ? action.describe(firstTarget) : "",
-      disabledReason: this.getDisabledReason(action, targets, view),
-    }));
+    // The inspector has the button that copies a single path.
+    const items = actions
+      .filter(({ id }) => !isSingle || id !== "copy-path")
+      .map((action) => ({ action, disabledReason: this.getDisabledReason(action, targets, view) }));
     const title = isSingle ? firstTarget.path : pluralize(targets.length, "znode");
     this.menu = { title, targets, items, position, opener };
     this.notify();
@@ -188,49 +185,49 @@ export class ZnodeActions extends Observable {
   /** Returns why an available action cannot run now, or "" if it can. */
   getDisabledReason(action: ZnodeAction, targets: readonly ActionTarget[], view: ViewState): string {
     if (view.connection.stale && action.effect !== "reads") return "Not available while disconnected.";
-    // A bulk action is disabled only if it includes the root.
-    if (targets.length > 1) return targets.some(({ path }) => path === ROOT) ? "Not available for the root znode." : "";
+    const getReason = (target: ActionTarget) => action.getDisabledReason(target, this.services.permissions.paths);
+    if (targets.length > 1) {
+      if (targets.some(({ path }) => path === ROOT)) return "Not available for the root znode.";
+      // The other bulk actions report each znode that they could not handle.
+      const obstacle = action.id === "delete" && targets.find(getReason);
+      return obstacle ? `${truncateName(obstacle.path)}: ${getReason(obstacle)}` : "";
+    }
     const target = targets[0]!; // All callers return early if there are no targets.
     const aclReason = action.id === "edit" ? this.inspectedAcl.getReadOnlyReason(target.path) : "";
-    return aclReason || action.getDisabledReason(target);
+    return aclReason || getReason(target);
   }
 
-  private async loadDialog(id: OnDemandActionId, path: string): Promise<void> {
+  private async openImportDialog(path: string): Promise<void> {
     const { dialogs, toasts } = this.services;
     try {
-      const DialogClass =
-        id === "upload"
-          ? (await loadUploadDialog()).UploadDialog
-          : (await import("./filtered_delete_dialog")).FilteredDeleteDialog;
-      dialogs.open(new DialogClass(path));
+      const { ImportDialog } = await loadImportDialog();
+      dialogs.open(new ImportDialog(path));
     } catch {
       toasts.add("problem", "The dialog could not be loaded.", "Check your connection, then reload the page.");
     }
   }
 
-  private createDialog(id: Exclude<ZnodeActionId, "copy-path" | "edit" | OnDemandActionId>, path: string): Dialog {
+  private createDialog(
+    id: Exclude<ZnodeActionId, "copy-path" | "edit" | "import">,
+    { path, children }: ActionTarget,
+  ): Dialog {
     switch (id) {
       case "create":
         return new CreateDialog(path);
       case "delete":
-        return new DeleteDialog(path);
-      case "delete-recursively":
-        return new RecursiveDeleteDialog(path);
+        return children > 0 ? new RecursiveDeleteDialog(path) : new DeleteDialog(path);
       case "acl":
         return new AclDialog(path);
       case "identity":
         return new IdentityDialog(path, this.credentials, (credentials) => (this.credentials = credentials));
       case "export":
         return new ExportDialog([path]);
-      case "import":
-        return new ImportDialog(path);
       case "restore":
         return new ReviewDialog("restore", { path });
       case "compare":
         return new DiffDialog(path);
       case "copy":
       case "move":
-      case "rename":
         return new TransferDialog(id, path);
     }
   }

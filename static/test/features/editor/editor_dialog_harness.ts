@@ -4,20 +4,6 @@ import { EditorDialog } from "../../../src/features/editor/editor_dialog";
 import { waitFor } from "../../support/clock";
 import { OperatorPage } from "../jobs/support";
 
-// happy-dom throws instead of returning null if the focus is in another shadow root.
-const { get: getActiveElement } = Object.getOwnPropertyDescriptor(ShadowRoot.prototype, "activeElement") as {
-  get: () => Element | null;
-};
-Object.defineProperty(ShadowRoot.prototype, "activeElement", {
-  get(this: ShadowRoot) {
-    try {
-      return getActiveElement.call(this);
-    } catch {
-      return null;
-    }
-  },
-});
-
 export interface Stat {
   version: number;
   mzxid: string;

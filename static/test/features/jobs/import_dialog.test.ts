@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { Report } from "../../../src/api/endpoints";
-import { ImportDialog } from "../../../src/features/jobs";
+import { ImportDialog } from "../../../src/features/jobs/import_dialog";
 import { createJob, OperatorPage, respond } from "./support";
 import { waitFor } from "../../support/clock";
 
@@ -22,7 +22,7 @@ async function openImport(report: Partial<Report> = {}): Promise<OperatorPage> {
 async function selectFile(page: OperatorPage, text = "{}\n"): Promise<void> {
   const input = page.find('input[type="file"]');
   Object.defineProperty(input, "files", { value: [new File([text], "export.ndjson")], configurable: true });
-  input.dispatchEvent(new Event("change"));
+  input.dispatchEvent(new Event("change", { bubbles: true }));
   await page.settle();
 }
 
@@ -58,11 +58,29 @@ it("suggests a destination from the file and offers the original path", async ()
   const destination = () => page.find<HTMLInputElement>("#field-to").value;
   await selectFile(page, '{"zooscope":"export","path":"/app/jobs","cluster":"prod","at":"2026-11-26T10:00:00Z"}\n');
   expect(destination()).toBe("/app/jobs");
-  expect(page.text()).toContain("Exported from /app/jobs on prod, ");
+  expect(page.text()).toContain("Exported from prod, ");
   // The suggestion is the dialog's path, /app, plus the name of the exported znode, wherever that znode came from.
   await selectFile(page, '{"zooscope":"export","path":"/other/jobs"}\n');
   expect(destination()).toBe("/app/jobs");
   await page.click("Use the original path");
   expect(destination()).toBe("/other/jobs");
   await waitFor(() => expect(page.text()).toContain("/other does not exist"));
+});
+
+it.each([
+  ['{"zooscope":"export","path":"/prod/app"}', "/prod/app becomes /app"],
+  ['{"zooscope":"export","path":"/prod/jobs"}', "/prod/jobs becomes /app/jobs"],
+  ['{"zooscope":"export","path":"/"}', "/ becomes /app"],
+  ['[{"h":{"path":"/prod/app"}}]', "/prod/app becomes /app"],
+  ["/prod=key=value", "/prod/key becomes /app/prod/key"],
+])("says where the first znode of %s lands", async (text, expected) => {
+  const page = await openImport();
+  await selectFile(page, text);
+  expect(page.texts(".note")).toEqual([expected]);
+});
+
+it("stays open if the file picker is canceled", async () => {
+  const page = await openImport();
+  page.find('input[type="file"]').dispatchEvent(new Event("cancel", { bubbles: true }));
+  expect(page.services.dialogs.current).not.toBeNull();
 });

@@ -1,7 +1,8 @@
 // Tests the behavior that the dialogs for starting a job (export, import, diff, copy, move and rename) have in common.
 // The request handler `subtreeCount` answers a dialog's request for the size of its subtree.
 import { expect, it } from "vitest";
-import { DiffDialog, ExportDialog, ImportDialog, TransferDialog } from "../../../src/features/jobs";
+import { DiffDialog, ExportDialog, TransferDialog } from "../../../src/features/jobs";
+import { ImportDialog } from "../../../src/features/jobs/import_dialog";
 import { OperatorPage, respond, subtreeCount } from "./support";
 
 it.each([
@@ -31,7 +32,7 @@ it.each([
 it("renders a hostile path as text in every job form", async () => {
   const path = "/h/<img src=x onerror=alert(1)>\u202e'\"><script>alert(1)</script>{{7*7}}";
   const page = await OperatorPage.create(subtreeCount);
-  const transfers = (["copy", "move", "rename"] as const).map((operation) => new TransferDialog(operation, path));
+  const transfers = (["copy", "move"] as const).map((operation) => new TransferDialog(operation, path));
   for (const dialog of [new ExportDialog([path]), new ImportDialog(path), new DiffDialog(path), ...transfers]) {
     await page.open(dialog);
     expect(page.text()).toContain("<img src=x onerror=alert(1)>");

@@ -12,7 +12,7 @@ const FIELD_ERROR = '.field-message[data-invalid="true"]';
  * Opens the dialog on a tree that contains /app and /there. The handler `subtreeCount` reports that the source has
  * three ephemeral znodes.
  */
-async function openTransfer(operation: "copy" | "move" | "rename", path = "/app"): Promise<OperatorPage> {
+async function openTransfer(operation: "copy" | "move", path = "/app"): Promise<OperatorPage> {
   const page = await OperatorPage.create(subtreeCount);
   page.fakeTree.add("/app");
   page.fakeTree.add("/there");
@@ -79,10 +79,10 @@ it("offers only permitted clusters as targets, and allows a copy to the same pat
 });
 
 it("renames within the parent", async () => {
-  const page = await openTransfer("rename", "/app/old");
-  await page.fill("New name", "a/b");
-  expect(page.texts(FIELD_ERROR)).toEqual(["A name cannot contain '/'."]);
-  await page.fill("New name", "new");
+  const page = await openTransfer("move", "/app/old");
+  const { value, selectionStart, selectionEnd } = page.find<HTMLInputElement>("#field-to");
+  expect(value.slice(selectionStart!, selectionEnd!)).toBe("old");
+  await page.fill("To", "/app/new");
   await page.click("Dry run");
   expect(page.lastWrite).toMatchObject({ pathname: "/api/jobs/move", body: { path: "/app/old", to: "/app/new" } });
 });

@@ -38,12 +38,17 @@ it("writes with a version check, reruns the diff and offers to undo", async () =
   const edits: string[] = [];
   page.services.editor.open = (path, value) => void edits.push(`${path} ${new TextDecoder().decode(value)}`);
   expect(page.text(".value-diff-sides")).toContain("/a/x version 3");
+  await page.click("Write to /b/x");
+  await page.click("Cancel");
+  expect(page.writes).toEqual([]);
   // Another client writes first, so the first attempt fails its version check.
   znodes["/b/x"] = { data: "newer", version: 8 };
   await page.click("Write to /b/x");
+  await page.click("Overwrite");
   expect(page.text(".value-diff")).toContain("The data was modified after");
   expect(page.text(".value-diff"), "the current version must be loaded after the conflict").toContain("version 8");
   await page.click("Write to /b/x");
+  await page.click("Overwrite");
   expect(znodes["/b/x"]).toMatchObject({ data: "left", version: 9 });
   expect(page.texts(".report-counts > *")).toEqual(["1 only on the left", "1 identical"]);
   expect(page.text(".report")).not.toContain("/a/x");
@@ -61,10 +66,12 @@ it("copies an ACL, but writes no private data under a different one", async () =
   };
   const page = await openDiff(znodes);
   await page.click("Write with its ACL to /b/x");
+  await page.click("Overwrite");
   expect(page.text(".value-diff")).toContain("This data is private");
   expect(page.writes).toEqual([]);
   // The open ACL of /b/x can be copied in the other direction.
   await page.click("Write with its ACL to /a/x");
+  await page.click("Overwrite");
   expect(znodes["/a/x"]!.acl).toEqual(OPEN_ACL);
   expect(page.text(".report")).not.toContain("differ");
 });
@@ -80,6 +87,7 @@ it("trusts the report that two ACLs differ, although they look equal with their 
   await page.click("/a/x");
   await page.click("/a/x");
   await page.click("Write with its ACL to /b/x");
+  await page.click("Overwrite");
   expect(znodes["/b/x"]).toMatchObject({ data: "right" });
   expect(page.text(".value-diff")).toContain("This data is private");
   // The row still counts as a difference, because its ACL was not copied.

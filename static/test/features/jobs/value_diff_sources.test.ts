@@ -49,6 +49,7 @@ it("writes a value from the export file to the znode, and then reruns the diff",
   // The caption of the left side, the caption of the right side, and a button.
   expect(page.text(".value-diff-sides")).toMatch(/^\/a\/x version 3 Export file\s*Write to \/a\/x$/);
   await page.click("Write to /a/x");
+  await page.click("Overwrite");
   expect(znodes["/a/x"]).toMatchObject({ data: "exported", version: 4 });
   expect(page.writes).toEqual(["PUT /api/znodes", "POST /api/jobs/diff-file"]);
 });

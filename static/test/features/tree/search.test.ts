@@ -95,6 +95,7 @@ test("treats a path as a pattern in glob mode", async () => {
   const page = await mountTree();
   page.type("/wide/item-?9");
   await page.waitForSearchStart();
+  await page.click("Match options");
   await page.click("glob");
   await page.waitForSearchEnd();
   expect(page.searchSubscriptions).toContain(searchTopic("/wide/item-?9", "path", "glob", DEFAULT_HIT_LIMIT));
@@ -112,6 +113,7 @@ test("searches paths and data together, and groups the hits", async () => {
   ]);
   expect(page.hitPaths).toEqual(["/never", "/config"]);
   // The buttons "data" and "all" choose where to search.
+  await page.click("Match options");
   await page.click("data");
   expect(page.hitPaths).toEqual(["/config"]);
   await page.click("all");
@@ -189,6 +191,8 @@ test("renders hostile names as text, and escapes invisible characters", async ()
 
 test("reports an invalid regular expression", async () => {
   const page = await mountTree(["/c_00", "/c_01", "/c_02"]);
+  expect(page.root.querySelector(".search-options")).toBeNull();
+  await page.click("Match options");
   await page.click("regex");
   page.type("(");
   await page.waitForSearchEnd();

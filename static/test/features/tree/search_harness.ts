@@ -41,7 +41,7 @@ class SearchHarness extends TreeHarness {
 
   async click(label: string): Promise<void> {
     const buttons = [...this.root.querySelectorAll<HTMLElement>(".tree-search button")];
-    const match = buttons.find((button) => button.textContent.trim() === label);
+    const match = buttons.find((button) => (button.textContent.trim() || button.getAttribute("aria-label")) === label);
     if (!match) throw new Error(`no button ${label}`);
     match.click();
     await this.advance(50);

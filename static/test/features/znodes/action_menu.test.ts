@@ -1,11 +1,6 @@
-// Tests the menu of actions for a znode. An operator sees these items, in four groups:
-//
-// - Read-only: Copy path, Diff, View as another identity, Export.
-// - Create: Create child, Copy to, Import here.
-// - Modify: Edit ACL, Rename, Move to, Upload directory, Restore.
-//   "Edit data" appears only if the page has an editor.
-// - Delete: Delete, Delete by filter, Delete recursively.
+// Tests the menu of actions for a znode.
 import { beforeEach, expect, test } from "vitest";
+import { OPERATOR } from "../../../gallery/fake_api";
 import { mountAsOperator, target, ZnodeFixture } from "./fixture";
 
 let page: ZnodeFixture;
@@ -36,27 +31,27 @@ const focusedLabel = (): string =>
 
 test("focuses the first item, and the arrow keys wrap around at both ends", async () => {
   await openMenu(["/app", { children: 2 }]);
-  expect(focusedLabel()).toBe("Copy path");
+  expect(focusedLabel()).toBe("Create child…");
   press("ArrowUp");
-  expect(focusedLabel()).toBe("Delete recursively…");
+  expect(focusedLabel()).toBe("Delete…");
   press("ArrowDown");
   press("ArrowDown");
-  expect(focusedLabel()).toBe("Diff…");
+  expect(focusedLabel()).toBe("Edit ACL…");
 });
 
 test("a letter focuses the next item that starts with it, and wraps around", async () => {
   await openMenu(["/app", { children: 2 }]);
-  press("m");
-  expect(focusedLabel()).toBe("Move to…");
+  press("v");
+  expect(focusedLabel()).toBe("View as another identity…");
   press("c");
-  expect(focusedLabel()).toBe("Copy path");
+  expect(focusedLabel()).toBe("Create child…");
 });
 
 test("Home returns to the first item after End", async () => {
   await openMenu(["/app", { children: 2 }]);
   press("End");
   press("Home");
-  expect(focusedLabel()).toBe("Copy path");
+  expect(focusedLabel()).toBe("Create child…");
 });
 
 test.each(["Escape", "Tab"])("%s closes the menu and restores the focus", async (key) => {
@@ -73,33 +68,44 @@ test("a click outside closes the menu", async () => {
   expect(page.dialog).toBeNull();
 });
 
-test("a disabled item shows its reason and does nothing", async () => {
-  await openMenu(["/app", { children: 2 }]);
-  const item = page.root.querySelector<HTMLElement>('[data-action="delete"]')!;
-  expect(item.getAttribute("aria-disabled")).toBe("true");
-  expect(item.textContent).toContain("It has 2 children.");
-  item.click();
-  expect(page.services.znodeActions.menu).not.toBeNull();
-  // In contrast, an enabled item opens its dialog.
-  page.root.querySelector<HTMLElement>('[data-action="delete-recursively"]')!.click();
-  expect(page.dialog?.kind).toBe("delete-recursively");
+test.each([[[]], [["/other"]]])(
+  "Delete is disabled for an unreadable znode that is selected with %j",
+  async (others) => {
+    await openMenu(...others.map((path): [string] => [path]), ["/app", { unreadable: true }]);
+    const item = page.find('[data-action="delete"]');
+    expect(item.getAttribute("aria-disabled")).toBe("true");
+    expect(item.textContent).toContain("no read access");
+    item.click();
+    expect(page.services.znodeActions.menu).not.toBeNull();
+    expect(page.dialog).toBeNull();
+  },
+);
+
+test.each([
+  ["znode.delete", 0, "delete"],
+  ["znode.delete", 2, undefined],
+  ["subtree.delete", 0, undefined],
+  ["subtree.delete", 2, "delete-recursively"],
+])("with only %s, Delete on a znode with %i children opens %s", async (permission, children, kind) => {
+  const user = { ...OPERATOR, grants: [{ permission, prefix: "/" }] };
+  const limited = await mountAsOperator(({ pathname }) => (pathname === "/api/me" ? user : undefined));
+  await limited.runAction("delete", target("/app", { children }));
+  expect(limited.dialog?.kind).toBe(kind);
 });
 
-test("groups items by effect and describes each", async () => {
+test("has eleven items without subtitles", async () => {
+  page.services.editor.open = () => {};
   await openMenu(["/app"]);
-  const groups = [...page.root.querySelectorAll("[role=group]")].map(
-    (group) => `${group.getAttribute("aria-label")}: ${group.querySelectorAll("[role=menuitem]").length}`,
-  );
-  expect(groups).toEqual(["Read-only: 4", "Create: 3", "Modify: 5", "Delete: 3"]);
-  for (const item of page.root.querySelectorAll("[role=menuitem] small")) expect(item.textContent).not.toBe("");
+  expect(page.texts("[role=menuitem]")).toHaveLength(11);
+  expect(page.texts("[role=menuitem] small")).toEqual([]);
 });
 
 test("offers only bulk actions for several znodes", async () => {
   await openMenu(["/a"], ["/b"]);
   expect([...page.root.querySelectorAll("[role=menuitem] b")].map((label) => label.textContent)).toEqual([
     "Copy path",
-    "Export…",
     "Edit ACL…",
+    "Export…",
     "Delete…",
   ]);
 });
@@ -108,7 +114,7 @@ test("disables write actions while disconnected", async () => {
   await page.setView({ connection: { ...page.view.connection, stale: true } });
   await openMenu(["/app"]);
   expect(page.root.querySelector('[data-action="create"]')?.textContent).toContain("while disconnected");
-  expect(page.root.querySelector('[data-action="copy-path"]')?.getAttribute("aria-disabled")).toBeNull();
+  expect(page.root.querySelector('[data-action="export"]')?.getAttribute("aria-disabled")).toBeNull();
 });
 
 test("a viewer has no menu, no actions and no job polling", async () => {
@@ -135,8 +141,7 @@ test("shows the shortcuts", async () => {
   expect(shortcutsByLabel()).toMatchObject({
     "Create child…": "Shift+N",
     "Edit data": "Shift+E",
-    "Move to…": "Shift+M",
-    "Rename…": "F2",
+    "Rename or move…": "F2",
     "Delete…": "Del",
   });
 });

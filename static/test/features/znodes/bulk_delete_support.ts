@@ -4,7 +4,7 @@ import { mountAsOperator, OK, type ZnodeFixture } from "./fixture";
 
 /** Returns a znode as it was when the user selected it. `czxid` is the transaction that created it. */
 export function selected(path: string, { children = 0, version = 2, czxid = "0x2a" } = {}) {
-  return { path, version, czxid, children };
+  return { path, version, czxid, children, ephemeral: false, unreadable: false };
 }
 
 interface SubtreeCounts {

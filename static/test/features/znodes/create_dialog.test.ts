@@ -14,7 +14,7 @@ describe("CreateDialog", () => {
     page.fakeTree.add("/app");
     await page.runAction("create", "/app");
     await page.type("Name", "x");
-    await page.type("Data", "hello");
+    await page.typeData("hello");
     await page.toggle("ephemeral");
     const scrollIntoView = vi.spyOn(Element.prototype, "scrollIntoView");
     await page.click("Create");
@@ -22,7 +22,7 @@ describe("CreateDialog", () => {
     await waitFor(() => expect(scrollIntoView.mock.contexts).toEqual([page.root.querySelector('[role="alert"]')]));
     scrollIntoView.mockRestore();
     expect(page.control("Name").value).toBe("x");
-    expect(page.control("Data").value).toBe("hello");
+    expect(page.dataEditor.state.doc.toString()).toBe("hello");
     expect(page.control("ephemeral").checked).toBe(true);
     expect(page.writes).toEqual(["POST /api/znodes"]);
     expect(page.server.requests.at(-1)?.body).toEqual({

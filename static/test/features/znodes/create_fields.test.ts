@@ -45,15 +45,13 @@ describe("DataInput", () => {
   });
 
   it.each<[InputFormat, string]>([
-    ["json", '{"id": 9007199254740993}'],
+    ["text", '{"id": 9007199254740993}'],
     ["base64", "aGVsbG8="],
   ])("accepts %s %j", (format, text) => {
     expect(new DataInput(format, text).error).toBe("");
   });
 
   it.each<[InputFormat, string, string]>([
-    ["json", "{", "not valid JSON"],
-    ["json", " ", "Enter a JSON value"],
     ["hex", "de a", "digit is missing"],
     ["hex", "xyz", "'x' is not a hex digit (position 1)"],
     ["base64", "aGVsbG8", "incomplete"], // The padding is missing.
@@ -70,7 +68,7 @@ describe("DataInput", () => {
   });
 
   it("sends JSON unchanged, so that large integers are not rounded", () => {
-    expect(new DataInput("json", '{"id": 9007199254740993}').requestData).toEqual({
+    expect(new DataInput("text", '{"id": 9007199254740993}').requestData).toEqual({
       encoding: "text",
       value: '{"id": 9007199254740993}',
     });

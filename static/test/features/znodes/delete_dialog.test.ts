@@ -117,14 +117,14 @@ describe("RecursiveDeleteDialog", () => {
         ? { ...subtreeCount({ pathname }), sessions: { [session]: 2, "0xbeef": 1 } }
         : undefined,
     );
-    await page.runAction("delete-recursively", target("/app", { children: 9 }));
+    await page.runAction("delete", target("/app", { children: 9 }));
     expect(page.text()).toMatch(/431 znodes with 66.8 KiB of data\. 3 are ephemeral, owned by these sessions:/);
     expect(page.text()).toMatch(/these sessions: [a-z]+ 2 znodes ?session 0xbeef 1 znode/);
   });
 
   it("requires the path as confirmation, and reports a mismatch only if the input is not a prefix of it", async () => {
     const page = await mountAsOperator(acceptDeletion);
-    await page.runAction("delete-recursively", target("/app", { children: 9 }));
+    await page.runAction("delete", target("/app", { children: 9 }));
     expect(page.button("Delete 431 znodes").disabled).toBe(true);
     await page.type("To confirm, type the path", "/ap");
     expect(page.fieldErrors).toEqual([]);
@@ -134,7 +134,7 @@ describe("RecursiveDeleteDialog", () => {
 
   it("repeats the dry run if later changes are included, and applies it", async () => {
     const page = await mountAsOperator(subtreeCount, acceptDeletion);
-    await page.runAction("delete-recursively", target("/app", { children: 9 }));
+    await page.runAction("delete", target("/app", { children: 9 }));
     await page.type("To confirm, type the path", "/app");
     page.find<HTMLInputElement>("[type=checkbox]").click();
     await page.settle();
@@ -149,7 +149,7 @@ describe("RecursiveDeleteDialog", () => {
 
   it("accepts Enter right after the path is typed, before a render has enabled the button", async () => {
     const page = await mountAsOperator(subtreeCount, acceptDeletion);
-    await page.runAction("delete-recursively", target("/app", { children: 9 }));
+    await page.runAction("delete", target("/app", { children: 9 }));
     const field = page.control("To confirm, type the path");
     field.value = "/app";
     field.dispatchEvent(new Event("input", { bubbles: true }));
@@ -167,7 +167,7 @@ describe("RecursiveDeleteDialog", () => {
           : undefined,
       acceptDeletion,
     );
-    await page.runAction("delete-recursively", target("/app", { children: 9 }));
+    await page.runAction("delete", target("/app", { children: 9 }));
     await page.type("To confirm, type the path", "/app");
     await page.click("Delete 431 znodes");
     expect(page.text('[role="alert"]')).toContain("The dry run has expired.");
@@ -186,7 +186,7 @@ describe("backup before deletion", () => {
 
   it("saves the export and summarizes it", async () => {
     const page = await mountAsOperator(subtreeCount, serveExport);
-    await page.runAction("delete-recursively", target("/app", { children: 9 }));
+    await page.runAction("delete", target("/app", { children: 9 }));
     await page.click("Export a backup first");
     await waitFor(() => expect(page.text()).toContain("Exported 9 znodes to "));
     expect(page.text()).toContain("1 unreadable znode");
@@ -210,7 +210,7 @@ describe("backup before deletion", () => {
     const page = await mountAsOperator(subtreeCount, ({ pathname }) =>
       pathname === "/api/export" ? { path: "a" } : undefined,
     );
-    await page.runAction("delete-recursively", target("/app", { children: 9 }));
+    await page.runAction("delete", target("/app", { children: 9 }));
     await page.click("Export a backup first");
     await waitFor(() => expect(page.text()).toContain("export is incomplete"));
     expect(page.button("Export a backup first")).toBeTruthy();

@@ -8,13 +8,13 @@ import { mountAsOperator, subtreeCount as serveSubtreeSize, target, ZnodeFixture
 /** Adds a znode to the fake tree, and opens the dialog of an action on it. */
 async function openDialog(
   page: ZnodeFixture,
-  action: ZnodeActionId,
+  action: ZnodeActionId | "delete-recursively",
   path: string,
   { data }: { data?: string } = {},
 ): Promise<void> {
   page.fakeTree.add(path, {}, data);
-  // A recursive delete is only available for a znode with children, and a plain delete for one without.
-  await page.runAction(action, target(path, { children: action === "delete-recursively" ? 2 : 0 }));
+  if (action === "delete-recursively") await page.runAction("delete", target(path, { children: 2 }));
+  else await page.runAction(action, path);
 }
 
 it.each(["delete", "delete-recursively"] as const)(
@@ -36,7 +36,7 @@ describe("closing", () => {
       ? { acl: [{ scheme: "world", id: "anyone", perms: "r" }], aversion: 3 }
       : undefined;
   const enterInput: Record<string, (page: ZnodeFixture) => Promise<void>> = {
-    create: (page) => page.type("Data", "hello"),
+    create: (page) => page.typeData("hello"),
     acl: (page) => page.click("Add entry"),
   };
 

@@ -43,7 +43,6 @@ it("warns about what the history cannot restore before asking for the path", asy
   const page = await openDialog();
   await enterAge(page, "1h");
   await page.click("Dry run");
-  await page.click("Delete 5 znodes");
   expect(page.text()).toContain("The history cannot restore the data of 1 znode or the ACLs of 5 znodes.");
   // The button stays disabled until the user confirms by typing the path.
   expect(page.button("Delete 5 znodes").disabled).toBe(true);

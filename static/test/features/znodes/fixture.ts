@@ -1,7 +1,9 @@
 // Helpers for testing the znode pane and the znode dialogs.
+import { EditorView } from "@codemirror/view";
 import { html } from "lit";
 import { operatorHandler, type RequestHandler, ZNODE_PERMISSIONS } from "../../../gallery/fake_api";
 import { FakeTree } from "../../../gallery/fake_tree";
+import { CodeEditor } from "../../../src/features/editor/code_editor";
 import type { ActionTarget } from "../../../src/features/znodes";
 import type { ZnodeActionId } from "../../../src/live/view";
 import { Fixture } from "../../support/mount";
@@ -24,6 +26,7 @@ export const subtreeCount = ({ pathname }: { pathname: string }) =>
 export class ZnodeFixture extends Fixture {
   constructor(readonly fakeTree = new FakeTree(Date.now, RESPONSE_DELAY_MS)) {
     super({ store: fakeTree.store, view: { selection: null, recording: null } });
+    this.services.editor.loadField = async () => CodeEditor;
   }
 
   get dialog() {
@@ -70,6 +73,15 @@ export class ZnodeFixture extends Fixture {
     control.value = text;
     control.dispatchEvent(new Event("input", { bubbles: true }));
     await this.settle(name === "Name" ? TYPING_DELAY_MS : 0);
+  }
+
+  get dataEditor(): EditorView {
+    return EditorView.findFromDOM(this.find(".payload-editor").shadowRoot!.querySelector(".cm-editor")!)!;
+  }
+
+  async typeData(text: string): Promise<void> {
+    this.dataEditor.dispatch({ changes: { from: 0, insert: text } });
+    await this.settle();
   }
 
   /** Toggles a checkbox, or selects a radio button. */

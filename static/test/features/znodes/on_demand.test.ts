@@ -58,7 +58,7 @@ test("the dry run of a very large deletion waits for a click", async () => {
     if (request.pathname === "/api/subtree") return { exists: true, znodes: 100_001, is_lower_bound: true };
     return request.pathname === "/api/jobs/delete" ? finishedJob(request, { delete: 2_000_000 }) : undefined;
   });
-  await page.runAction("delete-recursively", target("/leak", { children: 2 }));
+  await page.runAction("delete", target("/leak", { children: 2 }));
   await page.type("To confirm, type the path", "/leak");
   page.submitNow();
   await page.settle(5_000);

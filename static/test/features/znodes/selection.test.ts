@@ -2,7 +2,14 @@ import { describe, expect, it } from "vitest";
 import { MAX_SELECTED_ZNODES, ZnodeSelection } from "../../../src/features/znodes/selection";
 
 describe("ZnodeSelection", () => {
-  const znode = (path: string) => ({ path, version: 1, czxid: "0x1", children: 0 });
+  const znode = (path: string) => ({
+    path,
+    version: 1,
+    czxid: "0x1",
+    children: 0,
+    ephemeral: false,
+    unreadable: false,
+  });
 
   it("toggles znodes without selecting the anchor, at which a range selection would start", () => {
     const selection = new ZnodeSelection();

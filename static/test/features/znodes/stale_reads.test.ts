@@ -5,7 +5,7 @@ import { mountAsOperator, target } from "./fixture";
 // not for a dialog that prepares a write.
 it.each([
   ["acl", "/api/acl", "false"],
-  ["delete-recursively", "/api/subtree", "false"],
+  ["delete", "/api/subtree", "false"],
   ["export", "/api/subtree", "true"],
 ] as const)("the %s dialog requests %s with allow_stale=%s", async (action, endpoint, expected) => {
   const page = await mountAsOperator();
