@@ -39,6 +39,7 @@ DURATION_SECONDS = 6.0
 
 QUERIES = {
     "path, substring": ("path", "substring", "instance-0000000747"),
+    "path, common words": ("path", "substring", "services instance 0999/"),
     "path, glob": ("path", "glob", "/many/**/w?rker-*77"),
     "path, regex": ("path", "regex", r"svc-00\d+/.*077$"),
     "data, substring": ("data", "substring", '10.0.99.7"'),
@@ -102,7 +103,8 @@ def count_with_plain_loop(tree: Tree, field: str, mode: str, query: str) -> int:
         return sum(search_data(znode.data) is not None for _, znode in tree.walk())
     pattern = re.compile(query if mode == "regex" else GLOB_AS_REGEX)
     if mode == "substring":
-        return sum(query in path for path in iterate_paths(tree))
+        first, *others = query.split()
+        return sum(first in path and all(word in path for word in others) for path in iterate_paths(tree))
     return sum(pattern.search(path) is not None for path in iterate_paths(tree))
 
 

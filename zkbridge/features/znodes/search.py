@@ -27,6 +27,7 @@ from zkbridge.runtime.topics import TopicSource
 SearchMode = Literal["substring", "glob", "regex"]
 
 MAX_QUERY_CHARACTERS = 1_000
+MAX_QUERY_WORDS = 10  # Each word costs a pattern. A longer text is searched for as a whole.
 
 # Matches a quoted literal (\Q…\E), an escape, a character class, a group's opening with its flags, or any character.
 _REGEX_TOKEN = re.compile(r"\\Q.*?(?:\\E|$)|\\.|\[\^?\]?(?:\\.|\[:\w*:\]|[^\]\\])*\]|\(\?[a-zA-Z-]*|.", re.DOTALL)
@@ -38,6 +39,8 @@ class Query:
 
     A query runs on a buffer of many lines, but treats each line separately: a match never spans lines, and ``^`` and
     ``$`` match at line boundaries. Regular expressions use RE2, which runs in linear time.
+
+    A path matches plain text if it contains all words, in any order. The reported match is that of the longest word.
 
     Raises:
         InvalidTopicError: The query is invalid (code ``bad-query``).
@@ -52,8 +55,13 @@ class Query:
             raise bad_query("The query cannot contain a line break. Data is searched one line at a time.")
         self.target: SearchTarget = target
         self._skips_leading_slash = mode == "glob" and target == "path" and not text.startswith("/")
+        self._other_words = []
         if mode == "substring":
-            self._pattern = compile_text(text, target)
+            words = sorted(text.split(), key=len, reverse=True)
+            if target == "data" or not 0 < len(words) <= MAX_QUERY_WORDS:
+                words = [text]
+            self._pattern = compile_text(words[0], target)
+            self._other_words = [compile_text(word, target) for word in words[1:]]
         elif mode == "glob":
             self._pattern = compile_regex(glob_to_regex(text, target), "glob")
         else:
@@ -62,11 +70,19 @@ class Query:
 
     def find(self, lines: bytes, start: int) -> tuple[int, int] | None:
         """Return the span of the first match at or after ``start``, which must be the beginning of a line."""
-        match = self._pattern.search(lines, start)
-        if match is None:
-            return None
-        begin, end = match.span()
-        return (begin + 1 if self._skips_leading_slash else begin), end
+        while match := self._pattern.search(lines, start):
+            begin, end = match.span()
+            for word in self._other_words:
+                other = word.search(lines, lines.rfind(b"\n", 0, begin) + 1)
+                if other is None:
+                    return None
+                # If this line lacks the word, skip to the next line that has it. The longest word may be in every path.
+                start = lines.rfind(b"\n", 0, other.start()) + 1
+                if start > begin:
+                    break
+            else:
+                return (begin + 1 if self._skips_leading_slash else begin), end
+        return None
 
 
 def parse_search_topic(topic: Topic) -> tuple[Query, int]:

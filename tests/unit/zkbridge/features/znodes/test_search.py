@@ -538,3 +538,15 @@ def test_step_covers_fewer_znodes_if_their_data_is_large() -> None:
     assert scan.searched == len(tree)
     assert max(steps[:2]) >= 2_048
     assert 0 < max(steps[3:-1]) <= 8
+
+
+@given(TREES, st.lists(st.text("ab.é/", min_size=1, max_size=2), min_size=1, max_size=3), st.integers(1, 30))
+@example(build_tree({"/aa/x": b"", "/b/x": b"", "/b/aa": b"", "/aa/b": b""}), ["b", "aa"], 30)
+def test_plain_path_search_matches_all_words_in_any_order(tree: Tree, words: list[str], step_size: int) -> None:
+    expected = {path for path, _ in tree.walk() if all(word in path for word in words)}
+    assert scan_all(tree, Query(" ".join(words)), step_size) == expected
+
+
+def test_plain_data_search_matches_the_whole_text() -> None:
+    tree = build_tree({"/a": b"payments database", "/b": b"database payments"})
+    assert scan_all(tree, Query("payments database", "data"), 10) == {"/a"}
