@@ -40,6 +40,7 @@ from zkbridge.common.abbreviation import escape_invisible
 from zkbridge.model.text import format_bytes, format_count
 from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.status import NOT_RESTORABLE_NOTE
+from zkbridge.protocol.znodes import get_sequence_number, sequence_sort_key
 
 version_option = click.option("--version", type=int, metavar="N", help="Fail unless the znode has this version.")
 file_option = click.option(
@@ -70,7 +71,7 @@ _CONTROL_CHARACTERS = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]")
 @options.at
 def ls(znode: Znode, at: int | None) -> None:
     """List the children of a znode."""
-    _find(znode, {"depth": 1, "at": at}, _write_table, includes_root=False)
+    _find(znode, {"depth": 1, "at": at}, _write_table, lists_children=True)
 
 
 @options.command("zooscope tree /solr --max-depth 2", lists=True)
@@ -79,7 +80,7 @@ def ls(znode: Znode, at: int | None) -> None:
 @options.at
 def tree(znode: Znode, **filters: object) -> None:
     """Print the names in a subtree, indented by level."""
-    _find(znode, filters, _write_tree, includes_root=True)
+    _find(znode, filters, _write_tree)
 
 
 @options.command("zooscope find /jobs --name 'task-*' --older-than 7d", lists=True)
@@ -98,10 +99,12 @@ def tree(znode: Znode, **filters: object) -> None:
 @options.at
 def find(znode: Znode, **filters: object) -> None:
     """List the znodes of a subtree that match all filters."""
-    _find(znode, filters, _write_table, includes_root=True)
+    _find(znode, filters, _write_table)
 
 
-def _find(znode: Znode, filters: Json, write_text: Callable[[list[Json]], None], *, includes_root: bool) -> None:
+def _find(
+    znode: Znode, filters: Json, write_text: Callable[[list[Json]], None], *, lists_children: bool = False
+) -> None:
     """Print the matches. Then raise an error if some znodes could not be examined."""
     api = Api(znode.cluster)
     after = ""
@@ -113,12 +116,14 @@ def _find(znode: Znode, filters: Json, write_text: Callable[[list[Json]], None],
             page = api.get(
                 "/find", path=znode.path, after=after, list_all=options.get_flags().list_all or None, **filters
             )
-            found += [each for each in page["znodes"] if includes_root or each["path"] != znode.path]
+            found += [each for each in page["znodes"] if not lists_children or each["path"] != znode.path]
             omitted_count += page["omitted_count"]
             stale_since = page["stale_since"] or stale_since
             if not (after := page["next"]):
                 break
             progress.show_line(f"Found {format_count(len(found), 'znode')} so far")
+    if lists_children:
+        _sort_contenders(found)
     (write_json if is_json() else write_text)(found)
     warn_if_stale(stale_since)
     if filters.get("data") and (not found or sys.stderr.isatty()):
@@ -126,6 +131,14 @@ def _find(znode: Znode, filters: Json, write_text: Callable[[list[Json]], None],
     if omitted_count:
         omitted = format_count(omitted_count, "znode")
         raise click.ClickException(f"The list may be incomplete, because Zooscope cannot read {omitted}.")
+
+
+def _sort_contenders(children: list[Json]) -> None:
+    """Put the contenders of a lock or an election in the order of their queue. Their names can start with a UUID."""
+    ephemerals = [child["path"] for child in children if child["owner"]]
+    numbers = [number for number in map(get_sequence_number, ephemerals) if number is not None]
+    if numbers != sorted(numbers):
+        children.sort(key=lambda child: sequence_sort_key(child["path"]))
 
 
 def _write_tree(znodes: list[Json]) -> None:

@@ -281,3 +281,9 @@ def get_sequence_number(name: str) -> int | None:
     # Search only the end of the name, because a name can be a megabyte long.
     match = _SEQUENCE_SUFFIX.search(name, len(name) - 12)
     return int(match.group()) if match else None
+
+
+def sequence_sort_key(name: str) -> tuple[int, str]:
+    """Return a key that sorts by sequence number, with non-sequential names last."""
+    number = get_sequence_number(name)
+    return (1 << 32 if number is None else number, name)

@@ -16,7 +16,7 @@ from zkbridge.model.znode import PackedZnode, czxid_of, displayed_kind, join, le
 from zkbridge.protocol import topics
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.topics import MAX_PATH_BYTES, Topic
-from zkbridge.protocol.znodes import Change, Children, ChildRow, DeletedChild, get_sequence_number
+from zkbridge.protocol.znodes import Change, Children, ChildRow, DeletedChild, get_sequence_number, sequence_sort_key
 
 TOMBSTONE_TTL_MS = 10_000
 MAX_TOMBSTONES = 2_000
@@ -62,15 +62,8 @@ class RecentlyDeleted:
 ORDERS = ("name", "number", "newest", "size")
 MAX_CACHED_LISTS = 32
 MIN_INCREMENTAL_UPDATES = 1_000
-_UNNUMBERED = 1 << 32  # Sorts after every sequence number.
 
 SortKey = str | tuple[int, str]
-
-
-def sequence_sort_key(name: str) -> SortKey:
-    """Return a key that sorts by sequence number, with non-sequential names last."""
-    number = get_sequence_number(name)
-    return (_UNNUMBERED if number is None else number, name)
 
 
 def _sort_key(order: str, name: str, packed: PackedZnode) -> SortKey:

@@ -12,7 +12,6 @@ from zkbridge.features.znodes.children_topic import (
     ChildrenQuery,
     ChildrenTopic,
     parse_children_query,
-    sequence_sort_key,
 )
 from zkbridge.features.znodes.on_demand import reader as reading
 from zkbridge.features.znodes.on_demand.reader import Reader
@@ -27,6 +26,7 @@ from zkbridge.protocol import znodes as messages
 from zkbridge.protocol.base import CommandError, ErrorInfo, Ms, Path
 from zkbridge.protocol.status import explain_needs_mirror
 from zkbridge.protocol.topics import Topic
+from zkbridge.protocol.znodes import sequence_sort_key
 from zkbridge.zookeeper.bulk_read import BulkRead, Subject
 from zkbridge.zookeeper.errors import NO_AUTH
 
