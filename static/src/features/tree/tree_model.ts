@@ -8,7 +8,7 @@ import type { QueryParams, Services } from "../../ui/services";
 import { ChildPageCache, type ChildQuery } from "./child_page_cache";
 import { TreeLayout } from "./layout";
 import { getSummaryChildren, type ViewHighlights } from "./row_context";
-import { RowPreviews } from "./row_previews";
+import { RowPreviews } from "../../live/row_previews";
 
 /**
  * Automatic expansion only gives a new tree something to show. It stops once this many paths have been toggled,

@@ -331,7 +331,15 @@ export class TreeRenderer {
       this.previewTimer = undefined;
       if (!this.dom || !this.tree.showsPreviews) model.previews.close();
       else if (this.prefetcher.isScrolling(performance.now())) this.schedulePreviews();
-      else model.previews.load(model.layout, this.viewport.getLineRange());
+      else model.previews.load(this.getVisibleRows());
     }, PREVIEW_DELAY_MS);
+  }
+
+  private getVisibleRows() {
+    const { from, to } = this.viewport.getLineRange();
+    const lines = Array.from({ length: to - from }, (_, index) => this.model.layout.at(from + index));
+    return lines.flatMap((line) =>
+      line?.kind === "znode" && line.path && line.row ? [[line.path, line.row] as const] : [],
+    );
   }
 }

@@ -7,8 +7,10 @@ import { type DataFormat, detectContent, type SearchMatch } from "../../format/c
 import { escapeInvisible, renderEscaped } from "../../format/names";
 import { nameOf, parentOf } from "../../format/paths";
 import { MISSING_VALUE_MESSAGES, REDACTED_MESSAGE } from "../../format/znode_labels";
+import { isOnDemand } from "../../live/on_demand";
 import type { ErrorInfo, Znode } from "../../live/protocol";
 import { formatStaleLabel } from "../../live/staleness";
+import { CHILD_ROWS } from "../../live/topics";
 import { AppComponent } from "../../ui/app_component";
 import "../../ui/clipboard";
 import { getPreferredDecoder, isPerZnodePreference, setPreferredDecoder } from "../../ui/decoder_preferences";
@@ -17,6 +19,7 @@ import { icon } from "../../ui/icons";
 import { Preference } from "../../ui/preference";
 import { DataPresenter, type DataViewer, formatSize, renderDecodedName } from "./data_viewer";
 import { type DecodeInput, LOCAL_DECODERS, needsServerDecoding, renderDecoderSelect, ServerDecoder } from "./decoders";
+import "./first_children";
 import { toActionTarget } from "./selection";
 import "./data_tab.css";
 
@@ -109,7 +112,11 @@ export class DataTab extends AppComponent {
   private renderBody(): TemplateResult {
     if (this.hiddenReason) return renderWarning(renderEscaped(this.hiddenReason), "i-unseen");
     if (this.dataLength === 0) {
-      return html`<div class="znode-meta"><span class="znode-empty">No data.</span>${this.renderEditButton()}</div>`;
+      const childCount = this.isDeleted ? 0 : (this.znode.stat?.children ?? 0);
+      // Without a mirror, the ensemble would have to send a long list in full, again and again.
+      const listsChildren = childCount > 0 && (!isOnDemand(this.view) || childCount <= CHILD_ROWS);
+      return html`<div class="znode-meta"><span class="znode-empty">No data.</span>${this.renderEditButton()}</div>
+        ${listsChildren ? html`<zs-first-children .path=${this.znode.path}></zs-first-children>` : nothing}`;
     }
     if (this.previewLength === 0)
       return html`<p class="znode-empty">${formatSize(this.dataLength)}, not loaded yet.</p>`;

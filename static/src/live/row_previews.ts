@@ -1,11 +1,12 @@
-import type { Previews } from "../../live/protocol";
-import type { TopicSource } from "../../live/store";
-import { encode, previewsTopic } from "../../live/topics";
-import type { TreeLayout } from "./layout";
+import type { ChildRow, Previews } from "./protocol";
+import type { TopicSource } from "./store";
+import { encode, previewsTopic } from "./topics";
 
 /** The backend's limits for a `previews` topic. */
 const MAX_PATHS = 100;
 const MAX_ENCODED_LENGTH = 19_000;
+
+export type PreviewedRow = readonly [path: string, row: ChildRow];
 
 /** Loads the data previews of the visible rows, with a single subscription. */
 export class RowPreviews {
@@ -18,11 +19,10 @@ export class RowPreviews {
     private readonly onChange: () => void,
   ) {}
 
-  /** Subscribes to the previews for the lines `from` up to `to`. */
-  load(layout: TreeLayout, { from, to }: { from: number; to: number }): void {
+  load(rows: readonly PreviewedRow[]): void {
     // In a busy queue, the rows could otherwise change before any answer has arrived.
     if (this.subscription?.isLoading) return;
-    const paths = listPathsWithData(layout, from, to);
+    const paths = listPathsWithData(rows);
     if (!paths.length) return this.close();
     const topic = previewsTopic(paths);
     if (topic === this.subscription?.topic) return;
@@ -43,16 +43,15 @@ export class RowPreviews {
   }
 }
 
-function listPathsWithData(layout: TreeLayout, from: number, to: number): string[] {
+function listPathsWithData(rows: readonly PreviewedRow[]): string[] {
   const paths: string[] = [];
   let remainingLength = MAX_ENCODED_LENGTH;
-  for (let lineNumber = from; lineNumber < to && paths.length < MAX_PATHS; lineNumber += 1) {
-    const line = layout.at(lineNumber);
-    if (line?.kind !== "znode" || !line.path || !line.row?.size || line.row.redacted || line.row.unreadable) continue;
-    const { length } = encode(`${line.path}\n`);
+  for (const [path, row] of rows) {
+    if (!row.size || row.redacted || row.unreadable) continue;
+    const { length } = encode(`${path}\n`);
     if (length > remainingLength) continue;
     remainingLength -= length;
-    paths.push(line.path);
+    paths.push(path);
   }
-  return paths;
+  return paths.slice(0, MAX_PATHS);
 }
