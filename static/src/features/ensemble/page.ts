@@ -1,6 +1,5 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
-import { isServing } from "../../format/servers";
 import { overviewHooks } from "../../live/overview";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
@@ -12,11 +11,11 @@ import "../../ui/charts/metric_charts";
 import { renderQuorumSummary } from "./quorum_summary";
 import { canReconfigure } from "./reconfig_dialog";
 import { renderRollingRestart, renderRollingRestartButton } from "./rolling_restart";
-import { renderServerCards, renderServerTable } from "./server_table";
+import { renderServerTable } from "./server_table";
 import "../../ui/styles/status_page.css";
 import "./page.css";
 
-/** The Servers page: the quorum, charts, the table of servers, maintenance, the configuration and leader history. */
+/** The Servers page: the quorum, the table of servers, maintenance, charts, the configuration and leader history. */
 @customElement("zs-servers-page")
 export class ServersPage extends AppComponent {
   private readonly servers = new TopicController(this, () => "servers" as const);
@@ -30,25 +29,17 @@ export class ServersPage extends AppComponent {
     const { view } = this;
     const { value: servers, error } = this.servers;
     const details = servers?.details ?? {};
-    const charts = html`<zs-metric-charts .details=${details}></zs-metric-charts>`;
-
-    // Put the table above the charts during playback, because charts are not recorded. Do the same during an outage,
-    // when the charts have no current values but the table has the last seen zxids.
-    const members = Object.values(view.ensemble?.servers ?? {});
-    const showsTableFirst = view.playback !== null || (members.length > 0 && !members.some(isServing));
-    const chartsAboveTable = showsTableFirst ? nothing : charts;
-    const chartsBelowTable = showsTableFirst ? charts : nothing;
 
     // In the teaching lab, a class can be asked a question about the cluster. While the question is open, hide the
-    // server cards, the maintenance actions and the leader history, because they could reveal the answer.
+    // maintenance actions and the leader history, because they could reveal the answer.
     const hidesExplanations = overviewHooks.hidesExplanations(view);
-    const serverCards = showsTableFirst || hidesExplanations ? nothing : renderServerCards(view);
     const maintenanceActions = hidesExplanations ? nothing : this.renderActions();
     const leaderHistory = hidesExplanations ? nothing : renderLeaderHistory(view, servers);
 
     return html`<div class="status-page">
-      ${renderQuorumSummary(view, servers, error, serverCards)} ${chartsAboveTable} ${renderServerTable(view, details)}
-      ${renderRollingRestart(view, servers?.restart)} ${maintenanceActions} ${chartsBelowTable}
+      ${renderQuorumSummary(view, servers, error)} ${renderServerTable(view, details)}
+      ${renderRollingRestart(view, servers?.restart)} ${maintenanceActions}
+      <zs-metric-charts .details=${details}></zs-metric-charts>
       ${renderConfiguration(view, servers)} ${leaderHistory}
     </div>`;
   }

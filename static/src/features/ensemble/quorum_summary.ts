@@ -21,18 +21,13 @@ const NO_RESPONSE_MESSAGE = "No server has responded yet";
 
 /**
  * Shows whether there is a quorum, how many servers it can lose, and which server is the leader. `servers` is null
- * until the servers' details have loaded, and `error` says why loading failed. `serverCards` goes below the rest.
+ * until the servers' details have loaded, and `error` says why loading failed.
  */
-export function renderQuorumSummary(
-  view: ViewState,
-  servers: Servers | null,
-  error: ErrorInfo | null,
-  serverCards: unknown,
-): TemplateResult {
+export function renderQuorumSummary(view: ViewState, servers: Servers | null, error: ErrorInfo | null): TemplateResult {
   const { ensemble } = view;
   const content =
     ensemble && servers
-      ? [renderContent(view, ensemble, servers), serverCards]
+      ? renderContent(view, ensemble, servers)
       : html`<h1 class="status-headline" id="quorum-title">${getPlaceholder(ensemble, error)}</h1>`;
   return html`<section class="quorum-summary" aria-labelledby="quorum-title">${content}</section>`;
 }

@@ -114,7 +114,7 @@ function getCountCell(count: number | undefined): ServerCell {
 /** The limit of the health check "replica-lag". Under load, healthy followers are often a few transactions behind. */
 const MAX_LAG_TRANSACTIONS = 1_000;
 
-export function isLagging({ lag = 0 }: Server): boolean {
+function isLagging({ lag = 0 }: Server): boolean {
   return lag > MAX_LAG_TRANSACTIONS;
 }
 

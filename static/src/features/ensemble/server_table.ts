@@ -2,7 +2,7 @@ import { html, nothing, type TemplateResult } from "lit";
 import { classMap } from "lit/directives/class-map.js";
 import { repeat } from "lit/directives/repeat.js";
 import { escapeInvisible } from "../../format/names";
-import { formatCount, pluralize } from "../../format/numbers";
+import { pluralize } from "../../format/numbers";
 import {
   formatRole,
   formatRoleDuration,
@@ -18,7 +18,7 @@ import type { Quorum, Server, ServerDetail, Servers } from "../../live/protocol"
 import type { ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
 import { renderMissingMetrics } from "../../ui/charts/missing_metrics";
-import { isLagging, SERVER_COLUMNS, type ServerColumn } from "./server_columns";
+import { SERVER_COLUMNS, type ServerColumn } from "./server_columns";
 import { renderLastSeen } from "./server_pane";
 import "./server_table.css";
 
@@ -102,7 +102,7 @@ function renderRow(
     ?data-selected=${isServerSelected(view, server)}
     @click=${select}
   >
-    <th role="rowheader" scope="row">${renderServerName(view, server, status, { showsVersion })}</th>
+    <th role="rowheader" scope="row">${renderServerName(view, server, status, showsVersion)}</th>
     ${columns.map((column) => renderCell(column, server, detail, view.now))}
   </tr>`;
 }
@@ -137,48 +137,11 @@ function renderCell(column: ServerColumn, server: Server, detail: ServerDetail, 
   </td>`;
 }
 
-/** Renders a compact list of the servers, for the top of the page while the charts push the table out of view. */
-export function renderServerCards(view: ViewState): TemplateResult {
-  const cards = repeat(
-    sortServers(view.ensemble?.servers ?? {}),
-    (server) => server.id,
-    (server) => renderCard(view, server),
-  );
-  return html`<ul class="server-cards" aria-label="Servers">
-    ${cards}
-  </ul>`;
-}
-
-function renderCard(view: ViewState, server: Server): TemplateResult {
-  const select = () => view.dispatch({ type: "select", selection: { kind: "server", id: server.id } });
-  const status = formatServerProblem(server, view.now) || renderLag(server);
-  return html`<li
-    class="is-${getServerState(server)}"
-    ?data-selected=${isServerSelected(view, server)}
-    @click=${select}
-  >
-    ${renderServerName(view, server, status)}
-  </li>`;
-}
-
-function renderLag(server: Server): TemplateResult | string {
-  // Lag is measured against the leader.
-  if (getServerState(server) === "leader") return "";
-  if (server.lag === undefined) return "lag unknown";
-  const text = `lag ${formatCount(server.lag)}`;
-  return isLagging(server) ? html`<b class="server-lag-warning">${text}</b>` : text;
-}
-
 /**
- * Renders a button with the server's ID, role and address, and `status` below them. The enclosing table row or card
+ * Renders a button with the server's ID, role and address, and `status` below them. The enclosing table row
  * handles the click, and has the class for the server's state.
  */
-function renderServerName(
-  view: ViewState,
-  server: Server,
-  status: unknown,
-  { showsVersion = false } = {},
-): TemplateResult {
+function renderServerName(view: ViewState, server: Server, status: string, showsVersion: boolean): TemplateResult {
   const version = showsVersion && server.version ? ` · ${escapeInvisible(server.version)}` : "";
   const vote = formatVote(server, view.ensemble?.quorum.unit);
   const { last_seen: lastSeen } = server;

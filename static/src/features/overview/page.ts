@@ -162,5 +162,6 @@ function renderRole(server: Server, now: number): TemplateResult {
 /** Renders the ID and the address. A server whose `myid` is unknown has its address as its ID, which is shown once. */
 function renderName(server: Server): TemplateResult {
   const id = server.id === server.address ? nothing : html`<b>${escapeInvisible(server.id)}</b>`;
-  return html`${id} <span class="mono">${formatServerAddress(server)}</span>`;
+  const address = formatServerAddress(server);
+  return html`${id} <span class="mono" data-tooltip=${address}>${address}</span>`;
 }

@@ -106,12 +106,13 @@ export function renderRowToggle(
   </button>`;
 }
 
-/** Explains why the data is incomplete. */
+/** Says in one line that the data is incomplete. The reason, `detail`, is folded. */
 export function renderMissingDataNotice(message: string, detail?: string): TemplateResult {
-  return html`<div class="sessions-missing">
-    ${icon("i-info")}
-    <p>${message} ${detail ? html`<small>${detail}</small>` : nothing}</p>
-  </div>`;
+  if (!detail) return html`<p class="sessions-missing">${message}</p>`;
+  return html`<details class="sessions-missing">
+    <summary>${message}</summary>
+    ${detail}
+  </details>`;
 }
 
 export function renderMutedNote(message: string): TemplateResult {

@@ -223,12 +223,8 @@ function renderLimitations(sessions: Sessions): unknown {
   // These flags may be absent. Only an explicit `false` reports a limitation.
   const notes = [];
   if (hasLeader === false) notes.push("No quorum: sessions cannot expire until it is restored.");
-  if (allServersListConnections === false)
-    notes.push(
-      "Some servers cannot be asked for their connections, so sessions may be missing, or their connection unknown.",
-    );
-  if (leaderReportsExpiry === false && hasLeader !== false)
-    notes.push("The leader does not report when sessions expire. Countdowns are estimated or not shown.");
+  if (allServersListConnections === false) notes.push("Sessions may be missing, or their connection unknown.");
+  if (leaderReportsExpiry === false && hasLeader !== false) notes.push("Expiry times are estimated or unknown.");
   return notes.length ? renderMissingDataNotice(notes.join(" "), sessions.limitations) : nothing;
 }
 

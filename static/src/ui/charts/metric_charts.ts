@@ -4,7 +4,7 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property, queryAll, state } from "lit/decorators.js";
 import { guard } from "lit/directives/guard.js";
 import { repeat } from "lit/directives/repeat.js";
-import { clamp } from "../../format/numbers";
+import { clamp, pluralize } from "../../format/numbers";
 import { formatPointInTime } from "../../format/times";
 import type { Charts, Servers } from "../../live/protocol";
 import { AppComponent } from "../app_component";
@@ -34,6 +34,9 @@ const RANGE_LABELS: Record<Charts["span"], { label: string; description: string;
   "24h": { label: "24 h", description: "the last 24 hours", delay: "a minute or two" },
   "30d": { label: "30 d", description: "the last 30 days", delay: "half an hour" },
 };
+
+/** The charts that are not folded. A cluster has either "latency" or, without `mntr`, "average". */
+const MAIN_METRICS: MetricKind[] = ["change_rate", "latency", "average", "fsync", "request_rate", "lag", "connections"];
 
 /** How many buckets each key moves the cursor. */
 const CURSOR_STEPS: Record<string, number> = {
@@ -67,6 +70,7 @@ export class MetricCharts extends AppComponent {
   @queryAll("zs-metric-chart") private charts!: NodeListOf<MetricChart>;
 
   private readonly range = new QueryParam(this, "range", "10m", RANGES);
+  private readonly subset = new QueryParam(this, "charts", "main", ["main", "all"]);
   private readonly topic = new TopicController(this, () =>
     this.period ? null : (`charts?span=${this.range.value}` as const),
   );
@@ -156,8 +160,16 @@ export class MetricCharts extends AppComponent {
     const label =
       `Charts for ${range}. Use the left and right arrow keys to move the cursor. ` +
       "A table with the same data follows.";
+    // An incident can be about any metric, so its page folds none.
+    const main = metrics.filter(({ kind }) => this.period || MAIN_METRICS.includes(kind));
+    const others = metrics.filter((metric) => !main.includes(metric));
+    const showsAll = this.subset.value === "all";
+    const toggle = () => (this.subset.value = showsAll ? "main" : "all");
+    const toggleButton = html`<button class="btn-small" aria-expanded=${showsAll} @click=${toggle}>
+      ${showsAll ? "Fewer charts" : pluralize(others.length, "more chart")}
+    </button>`;
     const charts = repeat(
-      metrics,
+      showsAll ? [...main, ...others] : main,
       ({ kind }) => kind,
       (metric) => this.renderChart(data, metric),
     );
@@ -172,6 +184,7 @@ export class MetricCharts extends AppComponent {
       >
         ${charts}
       </div>
+      ${others.length ? toggleButton : nothing}
       ${hasFailed ? renderMessage("The charts failed to load. The table shows the same data.") : nothing}
       ${renderMissingChartNotes(data, this.details, range)} ${renderEmptyQueueNote(data, range)}
       ${this.topic.value ? renderStorageNote(this.topic.value) : nothing}

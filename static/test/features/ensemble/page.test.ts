@@ -11,8 +11,6 @@ import { TopicStore } from "../../../src/live/store";
 import type { ViewState } from "../../../src/live/view";
 import { mount } from "../../support/mount";
 
-// Installs the hook that hides explanations during a quiz question.
-
 const PAGE = html`<zs-servers-page></zs-servers-page>`;
 
 /** Returns an ensemble whose servers have these roles and the IDs 1, 2 and so on. */
@@ -161,37 +159,7 @@ describe("ServersPage", () => {
   });
 });
 
-// Installs the hook that hides explanations during a quiz question.
-
 const createSample = (servers: Server[]) => ensembleSample(servers, []);
-
-it("shows a card for each server, and selects the server on a click", async () => {
-  const servers = [
-    server(1, { role: "leading" }),
-    server(2, { role: "following", lag: 12 }),
-    server(3, { role: "following", lag: undefined }),
-    server(4, { role: "down", reason: "connection refused", since: NOW - 120_000 }),
-  ];
-  const page = await mountPage(createSample(servers));
-  expect(page.texts(".server-cards .server-title b")).toEqual(["quorum leader", "follower", "follower", "down"]);
-  // The leader has no status, because lag is measured against it.
-  const statuses = ["lag 12", "lag unknown", "connection refused, for 2 min"];
-  expect(page.texts(".server-cards .server-status")).toEqual(statuses);
-  page.find(".server-cards .is-down button").click();
-  expect(page.commands).toEqual([{ type: "select", selection: { kind: "server", id: "4" } }]);
-});
-
-it("omits the cards during an outage, when the table is at the top of the page", async () => {
-  const servers = [server(1, { role: "looking" }), server(2, { role: "down" }), server(3, { role: "down" })];
-  const page = await mountPage(createSample(servers));
-  expect(page.texts(".server-cards")).toEqual([]);
-});
-
-it("omits the cards during a quiz question, because they could reveal the answer", async () => {
-  const question = { id: "q", text: "What happens to a write?", options: { a: "refused" }, open: true };
-  const page = await mountPage(threeHealthyServers(), { classroom: { admission: "open", question } });
-  expect(page.texts(".server-cards")).toEqual([]);
-});
 
 it("names the role of each server in the table", async () => {
   const servers = [
