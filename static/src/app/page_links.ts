@@ -56,6 +56,6 @@ function renderLink(view: ViewState, { name, title, icon: iconId }: Page): Templ
     aria-label=${label}
     aria-current=${view.page === name ? "page" : nothing}
     @click=${onPlainClick(() => view.dispatch({ type: "navigate", page: name }))}
-    >${icon(iconId)}<span>${title}</span>${badge?.content}</a
+    >${icon(iconId)}<span>${title}</span> ${badge?.content}</a
   >`;
 }

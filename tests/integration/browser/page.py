@@ -17,9 +17,9 @@ from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_MS, TIMEOUT_SECONDS
 
 LIST_NODES_SCRIPT = """() => [...document.querySelectorAll('.slot-diagram .node')].map((node) => ({
-    name: node.querySelector('.diagram-button').getAttribute('aria-label').split(',')[0],
+    name: node.querySelector('.diagram-button').getAttribute('aria-description').split(',')[0],
     state: node.getAttribute('class').match(/is-(\\w+)/)[1],
-    label: node.querySelector('.diagram-button').getAttribute('aria-label'),
+    label: node.querySelector('.diagram-button').getAttribute('aria-description'),
 }))"""
 
 FIND_UNPREFIXED_URLS_SCRIPT = """prefix => [...document.querySelectorAll('[href], [src], [action]')]
@@ -38,7 +38,7 @@ WATCH_SCRIPT = """([selector, pattern]) => {
     return watch;
 }"""
 
-SESSION_COUNTDOWN = ".node .diagram-button[aria-label*=' left']"
+SESSION_COUNTDOWN = ".node .diagram-button[aria-description*=' left']"
 
 FETCH_SCRIPT = """async ([url, method, token, body]) => {
     const headers = {'X-CSRFToken': token, ...(body === null ? {} : {'Content-Type': 'application/json'})};
@@ -215,9 +215,7 @@ class Page:
         return self.wait_until("the diagram shows a follower", lambda: self.nodes_in_state("alive"))[0]
 
     def node(self, name: str) -> Locator:
-        return self.find(".slot-diagram .node .diagram-button").and_(
-            self.tab.get_by_role("button", name=re.compile(f"^{name},"))
-        )
+        return self.find(f'.slot-diagram .node .diagram-button[aria-description^="{name},"]')
 
     def server(self, number: str) -> Locator:
         return self.find(".slot-diagram .diagram-button").and_(

@@ -30,7 +30,7 @@ LIVE_PAGES = [
     "/lab?tab=workload",
     "/classroom",
 ]
-CONTENT_SELECTOR = ".node .diagram-button, .projector, .row[aria-label], h1:not(.visually-hidden)"
+CONTENT_SELECTOR = ".node .diagram-button, .projector, .row .row-name, h1:not(.visually-hidden)"
 STATIC_PAGES = ["/tokens", "/audit"]
 
 

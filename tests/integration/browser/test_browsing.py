@@ -254,7 +254,7 @@ def test_node_actions_are_reachable_by_keyboard(operator: Page) -> None:
         tab.keyboard.press("Tab")
         if tab.evaluate("!!document.activeElement.closest('.slot-diagram .node')"):
             break
-    focused_label_script = "document.activeElement.getAttribute('aria-label') ?? ''"
+    focused_label_script = "document.activeElement.ariaLabel ?? document.activeElement.ariaDescription ?? ''"
     assert tab.evaluate("!!document.activeElement.closest('.slot-diagram .node')"), "the Tab key must reach a node"
     for _ in range(12):
         if tab.evaluate(focused_label_script).startswith(f"{name},"):

@@ -29,7 +29,7 @@ def test_quorum_loss_is_reported_and_page_recovers(operator: Page) -> None:
     operator.wait_for_status("NO QUORUM")
     expect(operator.find(".slot-banner")).to_contain_text("Outage since")
     expect(operator.find(".node .crown")).to_have_count(0)
-    expect(operator.find(".slot-tree .row[aria-label*='last known leader']")).to_have_count(1)
+    expect(operator.find(".slot-tree .row[aria-description*='last known leader']")).to_have_count(1)
     initial_nodes = set(operator.nodes())
     operator.button("Add node").click()
     new_node = operator.wait_until("a node starts", lambda: set(operator.nodes()) - initial_nodes).pop()

@@ -38,7 +38,7 @@ export function renderEnsembleBand(
       >
         <bdi class="server-box-name">server ${escapeInvisible(id)}</bdi>
         <span class="role">${server.role === "leading" ? FLAG : nothing}${formatRole(server)}</span>
-        ${status.map((text) => html`<span class="server-line">${text}</span>`)}
+        ${status.map((text) => html` <span class="server-line">${text}</span>`)}
       </button>
       ${renderSteps(steps, "server", id)}
     </div>`;

@@ -18,7 +18,7 @@ import type { ViewState } from "../../live/view";
 import { icon } from "../../ui/icons";
 import { styles } from "../../ui/styles_directive";
 import { type LocatedStep, renderSteps } from "../summary";
-import { getNodeAriaLabel, getNodeStatusLines, getRivalLeaders } from "./node_status";
+import { getNodeAriaDescription, getNodeStatusLines, getRivalLeaders } from "./node_status";
 import { renderWorkloadBar } from "./workload";
 import "./node.css";
 
@@ -52,7 +52,7 @@ export function renderNode(node: Node, { view, diagram, columns, namesServer, st
     <button
       class="diagram-button"
       tabindex=${isTabStop ? 0 : -1}
-      aria-label=${getNodeAriaLabel(node, diagram, view.ensemble, view.now, note)}
+      aria-description=${getNodeAriaDescription(node, diagram, view.ensemble, view.now, note)}
       aria-pressed=${id === selectedId}
       @click=${() => view.dispatch({ type: "select", selection })}
     >

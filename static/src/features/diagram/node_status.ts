@@ -105,7 +105,7 @@ function getExpiringLines(node: Node, diagram: Diagram, now: number): StatusLine
 }
 
 /** Returns everything that the diagram shows about a node, for screen readers. */
-export function getNodeAriaLabel(
+export function getNodeAriaDescription(
   node: Node,
   diagram: Diagram,
   ensemble: Ensemble | null,

@@ -47,7 +47,7 @@ export function getHealthBadge({ store }: ViewState): { description: string; con
   const count = health ? countProblems(health) : 0;
   if (!health || count === 0) return null;
   return {
-    description: `${health.status}, ${pluralize(count, "problem")}`,
+    description: `${pluralize(count, "problem")}, ${health.status}`,
     content: html`<b class="health-badge" data-health=${health.status}>${count}</b>`,
   };
 }

@@ -143,10 +143,10 @@ export class LinkPanel extends AppComponent {
         class="net-link"
         data-state=${state}
         aria-pressed=${this.selectedLink?.from === node.id}
-        aria-label="${node.id} and the servers: ${LINK_STATE_LABELS[state]}"
+        aria-description="The link between ${node.id} and the servers"
         @click=${() => this.select(node.id, ALL_SERVERS)}
       >
-        <b>${truncateName(node.name, MAX_NODE_NAME_LENGTH)}</b>${renderLinkState(state)}
+        <b>${truncateName(node.name, MAX_NODE_NAME_LENGTH)}</b> ${renderLinkState(state)}
       </button>
     </li>`;
   }

@@ -51,7 +51,8 @@ export function renderLanes(
     return html`<button
       class="timeline-event is-${event.kind}"
       tabindex="-1"
-      aria-label=${description}
+      aria-label=${content === nothing ? description : nothing}
+      aria-description=${content === nothing ? nothing : description}
       data-tooltip=${description}
       data-at=${event.at}
       style=${styles(style)}

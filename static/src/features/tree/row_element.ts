@@ -1,4 +1,4 @@
-// One row of the tree: its markup, accessible name, tooltip and highlight.
+// One row of the tree: its markup, description, tooltip and highlight.
 import { html, nothing, render, type TemplateResult } from "lit";
 import { escapeInvisible, renderZnodeName } from "../../format/names";
 import { formatBytes, formatCount, pluralize } from "../../format/numbers";
@@ -27,8 +27,8 @@ type ChangeSign = keyof typeof CHANGE_LABELS;
 
 interface RowContent {
   template: TemplateResult;
-  /** The accessible name. */
-  label?: string;
+  /** Tells screen readers what the icons and signs mean. The accessible name is the visible text. */
+  description?: string;
   tooltip?: string;
 }
 
@@ -60,17 +60,15 @@ const LOCK_ICON = html`<svg class="glyph" aria-hidden="true" viewBox="0 0 16 16"
 const CROWN_ICON = html`<svg class="crown" aria-hidden="true"><use href="#i-crown"></use></svg>`;
 
 const PLACEHOLDER_CONTENT: RowContent = {
-  template: html`<span class="placeholder-bar"></span>`,
-  label: "Not loaded yet",
+  template: html`<span class="placeholder-bar"></span><span class="visually-hidden">Not loaded yet</span>`,
 };
 
-/** Returns the markup, accessible name and tooltip of the row for an existing znode. */
+/** Returns the markup, description and tooltip of the row for an existing znode. */
 function znodeContent(row: ChildRow, details: RowDetails): RowContent {
   const { path, depth, isExpanded, changeSign, steps, leaderQualifier, cells } = details;
   const kind = row.unreadable ? "unreadable" : formatZnodeKind(row.kind, row.sequential);
   const tooltip = [escapeInvisible(path), kind, row.redacted && REDACTED_MESSAGE].filter(Boolean).join(" · ");
-  const labelParts = [
-    escapeInvisible(row.name),
+  const facts = [
     kind,
     row.redacted && "data redacted",
     row.children && pluralize(row.children, "child", "children"),
@@ -78,19 +76,18 @@ function znodeContent(row: ChildRow, details: RowDetails): RowContent {
     row.is_leader && `${leaderQualifier}leader`,
     CHANGE_LABELS[changeSign],
     formatSteps(steps),
-    ...(cells ? describeCells(row, cells) : []),
   ];
   const expander = row.children
     ? html`<span class="row-expander" data-expander>${icon(isExpanded ? "i-down" : "i-right")}</span>`
     : nothing;
-  const template = html`${changeSign ? html`<span class="row-change">${changeSign}</span>` : nothing}${expander}
+  const template = html`${changeSign ? html`<span class="row-change" aria-hidden="true">${changeSign}</span>` : nothing}${expander}
     ${row.unreadable ? LOCK_ICON : glyph(row.kind, { sequential: row.sequential })}
     <span class="row-name">${renderName(row.name, depth, row.sequential ?? false, tooltip)}</span>
     ${cells ? renderCells(row, cells) : renderCompactInfo(row, steps, details.remark)}`;
-  return { template, tooltip, label: labelParts.filter(Boolean).join(", ") };
+  return { template, tooltip, description: facts.filter(Boolean).join(", ") };
 }
 
-/** Renders the column headers. Screen readers get this information from the accessible name of each row instead. */
+/** Renders the column headers. An ARIA tree has no columns, so screen readers skip them. */
 export function renderColumnHeaders(dataLabel: string): TemplateResult {
   return html`<div class="tree-header" aria-hidden="true">
     <div class="tree-header-clip">
@@ -133,34 +130,24 @@ function formatSize({ size, unreadable, redacted }: ChildRow): string | null {
   return size ? formatBytes(size) : "";
 }
 
-function describeCells(row: ChildRow, { preview, modified }: Cells): unknown[] {
-  const size = formatSize(row);
-  return [
-    !row.owner_name && row.owner && `owned by ${row.owner}`,
-    size,
-    modified && `modified ${modified}`,
-    size && preview && (preview.is_binary ? "binary data" : `data ${escapeInvisible(preview.text)}`),
-  ];
-}
-
 function renderCompactInfo(row: ChildRow, steps: readonly number[], remark = ""): TemplateResult {
   const info = remark || (row.redacted ? renderRedactedInfo(row) : renderInfo(row));
   return html`<span class="row-info">${info}${steps.map((step) => renderStepMarker(step))}</span>`;
 }
 
-/** Returns the markup and accessible name of the row for a deleted znode. */
+/** Returns the markup and description of the row for a deleted znode. */
 export function tombstoneContent(tombstone: Tombstone, { path, depth, steps, remark }: RowDetails): RowContent {
   const { name, kind, owner_name: ownerName } = tombstone;
   const isSequential = parseSequentialName(name) !== null;
   const owner = ownerName && `was owned by ${escapeInvisible(ownerName)}`;
-  const labelParts = [escapeInvisible(name), "deleted", owner, remark, formatSteps(steps)];
-  const template = html`<span class="row-change">−</span
+  const facts = ["deleted", owner, remark, formatSteps(steps)];
+  const template = html`<span class="row-change" aria-hidden="true">−</span
     >${kind ? glyph(kind, { sequential: isSequential }) : html`<span class="glyph"></span>`}
     <span class="row-name">${renderName(name, depth, isSequential, escapeInvisible(path))}</span>
     <span class="row-info">${remark || "deleted"}${steps.map((step) => renderStepMarker(step))}</span>`;
-  const label = labelParts.filter(Boolean).join(", ");
-  if (!remark) return { template, label };
-  return { template, label, tooltip: "Its owner deleted this entry, because the leader is no longer a worker." };
+  const description = facts.filter(Boolean).join(", ");
+  if (!remark) return { template, description };
+  return { template, description, tooltip: "Its owner deleted this entry, because the leader is no longer a worker." };
 }
 
 /** Renders a znode's name. A name with invisible characters is not truncated, so that its escapes stay visible. */
@@ -355,10 +342,10 @@ export class RowElement {
     ];
     if (inputs.every((input, index) => input === this.contentInputs[index])) return;
     this.contentInputs = inputs;
-    const { template, label, tooltip } = getContent(line, details);
+    const { template, description, tooltip } = getContent(line, details);
     const checkbox = html`<span class="row-checkbox">${isChecked ? icon("i-check") : nothing}</span>`;
     render(html`${isChecked === undefined ? nothing : checkbox}${template}`, this.element);
-    this.setAttribute("aria-label", label);
+    this.setAttribute("aria-description", description);
     this.setAttribute("data-tooltip", tooltip);
   }
 

@@ -136,15 +136,13 @@ function renderAction(label: string, onClick: () => void): TemplateResult {
 export function renderSearchHit(hit: SearchHit, id: string, isActive: boolean, onSelect: () => void): TemplateResult {
   const isSequential = parseSequentialName(nameOf(hit.path)) !== null;
   const kindLabel = formatZnodeKind(hit.kind, isSequential);
-  const pathAndKind = [escapeInvisible(hit.path), kindLabel].filter(Boolean).join(", ");
-  const ariaLabelParts = [`In ${FIELD_LABELS[hit.matched_in]}`, pathAndKind, escapeInvisible(hit.text ?? "")];
   const pathMarkup = hit.text ? renderEscaped(hit.path) : highlight(hit.path, hit.start, hit.end);
   return html`<li
     id=${id}
     class=${isActive ? "search-hit active" : "search-hit"}
     role="option"
     aria-selected=${isActive}
-    aria-label=${ariaLabelParts.filter(Boolean).join(": ")}
+    aria-description="In ${FIELD_LABELS[hit.matched_in]}. ${kindLabel}"
     @mousedown=${keepFocus}
     @click=${onSelect}
   >

@@ -12,7 +12,7 @@ import {
   renderQuestionPanel,
 } from "../../../src/features/classroom/questions";
 import { renderNodePane } from "../../../src/features/diagram/node_pane";
-import { getNodeAriaLabel } from "../../../src/features/diagram/node_status";
+import { getNodeAriaDescription } from "../../../src/features/diagram/node_status";
 import { renderEnsembleBand } from "../../../src/features/diagram/ensemble_band";
 import { renderDiagramHeading } from "../../../src/features/diagram/heading";
 import { renderServerPane } from "../../../src/features/ensemble";
@@ -64,7 +64,7 @@ function getTextByPart(view: ViewState) {
     leaderPane: renderToText(renderNodePane(view, diagram.leader!)),
     serverPane: renderToText(renderServerPane(view, serverId)),
     diagram: getDiagramElement(view).textContent ?? "",
-    nodeAriaLabels: nodes.map((node) => getNodeAriaLabel(node, diagram, view.ensemble, NOW)).join(" "),
+    nodeAriaLabels: nodes.map((node) => getNodeAriaDescription(node, diagram, view.ensemble, NOW)).join(" "),
     projectorPage: renderToText(renderClassroom(studentView)),
   };
 }

@@ -10,7 +10,7 @@ import {
   getSelfReport,
   type SentencePart,
 } from "../../../src/features/diagram/node_description";
-import { getNodeAriaLabel, getNodeStatusLines } from "../../../src/features/diagram/node_status";
+import { getNodeAriaDescription, getNodeStatusLines } from "../../../src/features/diagram/node_status";
 import { renderExpireAction } from "../../../src/features/sessions";
 import type { Diagram, Node } from "../../../src/live/protocol";
 
@@ -112,7 +112,7 @@ it("describes a node completely for screen readers", () => {
     watches: ["atlas"],
     server: "2",
   });
-  expect(getNodeAriaLabel(candidate, buildDiagram([node1(), candidate]), /* ensemble */ null, NOW)).toBe(
+  expect(getNodeAriaDescription(candidate, buildDiagram([node1(), candidate]), /* ensemble */ null, NOW)).toBe(
     "boreas, 2nd in line, znode /election/c_0000000001, watches atlas, session on server 2",
   );
 });

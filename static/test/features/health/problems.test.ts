@@ -11,7 +11,7 @@ it("counts omitted and silenced problems in the badge, but not advice", async ()
     { check: "even-voters", severity: "advice", count: 1 },
   ] as const;
   const page = await mountWithHealth(null, { health: { ...buildHealth(PROBLEMS.data), counts: [...counts] } });
-  expect(getHealthBadge(page.view)?.description).toBe("warning, 243 problems");
+  expect(getHealthBadge(page.view)?.description).toBe("243 problems, warning");
 });
 
 it("lists only the problems of the given subject", async () => {

@@ -51,7 +51,7 @@ test("marks created, changed and deleted znodes with a sign as well as a color",
   );
   expect(signs).toMatchObject({ c_0000000003: "+", c_0000000001: "−", "/config": "~", c_0000000000: "" });
   expect(getRow("c_0000000001").className).toContain("deleted");
-  expect(getRow("c_0000000001").getAttribute("aria-label")).toContain("deleted");
+  expect(getRow("c_0000000001").getAttribute("aria-description")).toContain("deleted");
   // The deleted row keeps its position.
   expect(getRowNames().indexOf("c_0000000001")).toBe(getRowNames().indexOf("c_0000000000") + 1);
   await page.advance(12_000);
@@ -84,7 +84,7 @@ test("shows the summary's step numbers, also on deleted znodes", async () => {
   await page.advance(12_000);
   expect(getRow("c_0000000000").querySelector(".step-marker")?.textContent).toBe("A");
   expect(getRow("c_0000000001").querySelector(".step-marker")?.textContent).toBe("B");
-  expect(getRow("c_0000000001").getAttribute("aria-label")).toContain("step B of the summary");
+  expect(getRow("c_0000000001").getAttribute("aria-description")).toContain("step B of the summary");
 
   // The znodes page has no summary, so it shows no steps.
   page.view = { ...page.view, page: "znodes" };
@@ -116,7 +116,7 @@ test("labels rows whose data is redacted", async () => {
   page.tree.add("/vault/x", { redacted: true });
   await page.advance();
   expect(getRow("/keys").querySelector(".row-info")!.textContent).toBe("redacted");
-  expect(getRow("/keys").getAttribute("aria-label")).toContain("data redacted");
+  expect(getRow("/keys").getAttribute("aria-description")).toContain("data redacted");
   // "1" is the number of children.
   expect(getRow("/vault").querySelector(".row-info")!.textContent).toBe("1 child redacted");
   expect(getRow("/config").querySelector(".row-info")!.textContent).not.toContain("redacted");

@@ -2,9 +2,9 @@ import { expect, test } from "vitest";
 import { tombstoneContent } from "../../../src/features/tree/row_element";
 import type { DeletedChild } from "../../../src/live/protocol";
 
-test("the label of a deleted ephemeral znode names its former owner", () => {
+test("the description of a deleted ephemeral znode names its former owner", () => {
   const deletedChild: DeletedChild = { name: "lock", kind: "ephemeral", at: 1, owner_name: "worker-1" };
-  const { label } = tombstoneContent(deletedChild, {
+  const { description } = tombstoneContent(deletedChild, {
     path: "/lock",
     depth: 1,
     isExpanded: false,
@@ -12,5 +12,5 @@ test("the label of a deleted ephemeral znode names its former owner", () => {
     steps: [],
     leaderQualifier: "",
   });
-  expect(label).toBe("lock, deleted, was owned by worker-1");
+  expect(description).toBe("deleted, was owned by worker-1");
 });
