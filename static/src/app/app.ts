@@ -175,8 +175,10 @@ export class App {
       case "navigate":
         // Going to the Health page while it shows an incident returns to the list.
         if (command.page === "health") this.options.router.setParam(INCIDENT_PARAM, null, { addsHistoryEntry: true });
-        return navigation.goToPage(command.page);
+        return navigation.goToPage(command.page, command.selection);
       case "select":
+        if (command.selection?.kind === "znode")
+          this.options.router.show({ ...this.route, selection: command.selection }, { addsHistoryEntry: true });
         return navigation.reveal(command.selection);
       case "close-inspector":
         return navigation.closeInspector();

@@ -76,7 +76,7 @@ export function renderConnectionIndicator(view: ViewState): TemplateResult | typ
   if (playback) return renderPlaybackIndicator(view, playback.liveStatus);
   const freezeButton = html`<button
     class="toggle"
-    data-tooltip="Freeze the view (Space)${view.status?.on_demand ? "" : ". Changes are still recorded"}"
+    data-tooltip="Freeze the view${view.status?.on_demand ? "" : ". Changes are still recorded"}"
     @click=${() => view.dispatch({ type: "toggle-freeze" })}
   >
     ${icon("i-freeze")}<span class="toggle-label">Freeze</span>

@@ -1,4 +1,5 @@
 // Listens for keyboard shortcuts, and decides whether a key belongs to the page or to the focused control.
+import { hasPresenterKeys } from "../live/overview";
 import type { ViewState } from "../live/view";
 import { getKeyName } from "../ui/key_name";
 import { getCommandForKey } from "./shortcuts";
@@ -62,15 +63,21 @@ export class SpaceKeyInterceptor {
 }
 
 const TEXT_FIELDS = "input, textarea, select, [contenteditable]:not([aria-readonly])";
-const ACTIVATED_BY_SPACE =
-  "button, a, summary, [role=button], [role=tab], [role=slider], [role=treeitem], [role=option]";
+const ACTIVATED_BY_SPACE = "button, summary, [role=button], [role=tab], [role=slider], [role=treeitem], [role=option]";
 
 /** Dispatches the commands of the keyboard shortcuts. */
 export function listenForShortcuts(getView: () => ViewState): void {
   window.addEventListener("keydown", (event) => {
+    if (isSearchShortcut(event)) {
+      event.preventDefault();
+      return getView().dispatch({ type: "focus-search" });
+    }
     if (!isShortcutEvent(event)) return;
     const view = getView();
     const command = getCommandForKey(getKeyName(event), view);
+    // The main column scrolls instead of the document, and browsers scroll only what has the focus.
+    if (!command && event.key === " " && document.activeElement?.matches("body, .nav a"))
+      document.querySelector("main")?.focus({ preventScroll: true });
     if (!command) return;
     if (command.type === "escape") {
       const focused = document.activeElement;
@@ -86,12 +93,17 @@ export function listenForShortcuts(getView: () => ViewState): void {
   // Space is a shortcut even if a button still has the focus from a mouse click. The interceptor calls this function
   // in that case, and keeps Space from pressing the button if the function returns true.
   new SpaceKeyInterceptor(window, (event) => {
-    if (document.querySelector("dialog[open]")) return false;
     const view = getView();
+    if (!hasPresenterKeys(view) || document.querySelector("dialog[open]")) return false;
     const command = getCommandForKey(" ", view);
     if (command && !event.repeat) view.dispatch(command);
     return true;
   }).start();
+}
+
+/** Unlike the other shortcuts, Ctrl+K and Cmd+K also work in a text field. */
+function isSearchShortcut({ key, ctrlKey, metaKey, altKey, shiftKey }: KeyboardEvent): boolean {
+  return (ctrlKey || metaKey) && !altKey && !shiftKey && /^k$/i.test(key) && !document.querySelector("dialog[open]");
 }
 
 /** Returns false if the key press belongs to a field, a dialog or the browser. */

@@ -3,7 +3,6 @@ import { hasApplicationList } from "../live/overview";
 import type { TopicStore } from "../live/store";
 import type { TopicKey } from "../live/topics";
 import type { PageName, Selection, ViewState } from "../live/view";
-import { BREAKPOINTS } from "../ui/breakpoints";
 import type { Route } from "./router";
 
 /**
@@ -132,12 +131,12 @@ export class Navigation {
     this.select(selection);
   }
 
-  goToPage(page: PageName): void {
-    // Going to the overview while it shows an application returns to the list.
-    if (page === "overview" && this.isApplicationOpen) this.switchGroup(DEFAULT_GROUP);
+  /** Opens a page, by default with the inspector closed. Only the Znodes page returns to the last znode. */
+  goToPage(page: PageName, selection: Selection = page === "znodes" ? this.tabs.znode : null): void {
+    if (this.isApplicationOpen) this.group.switchTo(DEFAULT_GROUP);
     this.setPage(page);
-    this.forgetRemovedNodes();
-    this.selection = this.getSelectionForPage(page);
+    this.selection = selection;
+    this.tabs = updateTabs(NO_TABS, selection ?? this.tabs.znode);
     this.onChange();
   }
 
@@ -203,29 +202,6 @@ export class Navigation {
   private setPage(page: PageName): void {
     this.page = page;
     this.group.setPage(page);
-  }
-
-  private getSelectionForPage(page: PageName): Selection {
-    if (page === "znodes") return this.tabs.znode;
-    // These pages need the inspector's space for their second column.
-    if (page === "health" || page === "activity") return null;
-    // The Lab page does not load the nodes of another group.
-    if (page === "lab" && this.group.path !== DEFAULT_GROUP) return null;
-    // On a phone, the inspector is a sheet that would cover the new page.
-    if (matchMedia(BREAKPOINTS["up-to-phone"]).matches) return null;
-    // Other pages prefer the last node or server to a selected znode.
-    const { diagram: nodeOrServerTab } = this.tabs;
-    return nodeOrServerTab ?? this.selection;
-  }
-
-  /** Clears the selection and the inspector's tab if they refer to a node that is no longer in the diagram. */
-  private forgetRemovedNodes(): void {
-    const nodes = this.getView().diagram?.nodes;
-    if (!nodes) return;
-    const isRemoved = (item: Selection): boolean => item?.kind === "node" && !nodes[item.id];
-    const { diagram: nodeOrServerTab } = this.tabs;
-    if (isRemoved(nodeOrServerTab)) this.tabs = { ...this.tabs, diagram: null };
-    if (isRemoved(this.selection)) this.selection = null;
   }
 
   private openApplicationOf(nodeId: string): void {

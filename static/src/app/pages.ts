@@ -12,10 +12,8 @@ export interface Page {
   path: string;
   title: string;
   icon: string;
-  /** The keyboard shortcut that opens the page. */
+  /** The keyboard shortcut that opens the page in the demo and in a recording file. */
   key: string;
-  /** Shown in the keyboard shortcuts dialog. */
-  description: string;
   /** Renders the page. The overview and znodes pages have no such function, because the shell lays them out itself. */
   render?: () => unknown;
   /** Loads the module that defines the page's custom element. */
@@ -30,15 +28,14 @@ export interface Page {
 
 /** All pages, in navigation order. */
 export const PAGES: readonly Page[] = [
-  { name: "overview", path: "/", title: "Overview", icon: "i-flag", key: "c", description: "Overview" },
-  { name: "znodes", path: "/znodes", title: "Znodes", icon: "i-tree", key: "r", description: "Znodes" },
+  { name: "overview", path: "/", title: "Overview", icon: "i-flag", key: "c" },
+  { name: "znodes", path: "/znodes", title: "Znodes", icon: "i-tree", key: "r" },
   {
     name: "servers",
     path: "/servers",
     title: "Servers",
     icon: "i-servers",
     key: "q",
-    description: "Servers: quorum and charts",
     load: loadServersPage,
     render: () => html`<zs-servers-page></zs-servers-page>`,
     needsServers: true,
@@ -49,7 +46,6 @@ export const PAGES: readonly Page[] = [
     title: "Sessions",
     icon: "i-sessions",
     key: "s",
-    description: "Sessions and watches",
     load: loadSessionsPage,
     render: () => html`<zs-sessions-page></zs-sessions-page>`,
   },
@@ -59,7 +55,6 @@ export const PAGES: readonly Page[] = [
     title: "Health",
     icon: "i-health",
     key: "h",
-    description: "Health: problems, incidents and notifications",
     load: loadHealthPage,
     render: () => html`<zs-health-page></zs-health-page>`,
   },
@@ -69,7 +64,6 @@ export const PAGES: readonly Page[] = [
     title: "Activity",
     icon: "i-clock",
     key: "v",
-    description: "Activity: events and changes",
     load: loadActivityPage,
     render: () => html`<zs-activity-page></zs-activity-page>`,
     needsServers: true,
@@ -80,7 +74,6 @@ export const PAGES: readonly Page[] = [
     title: "Usage",
     icon: "i-usage",
     key: "u",
-    description: "Storage usage",
     load: () => import("../features/usage"),
     render: () => html`<zs-usage-page></zs-usage-page>`,
   },
@@ -90,7 +83,6 @@ export const PAGES: readonly Page[] = [
     title: "All clusters",
     icon: "i-servers",
     key: "g",
-    description: "The status of all clusters",
     load: () => import("../features/clusters"),
     render: () => html`<zs-clusters-page></zs-clusters-page>`,
     isGlobal: true,
@@ -101,7 +93,6 @@ export const PAGES: readonly Page[] = [
     title: "Lab",
     icon: "i-lab",
     key: "l",
-    description: "Lab: faults and scenarios",
     render: () => lab?.renderLabPage(),
     labOnly: true,
   },
@@ -111,7 +102,6 @@ export const PAGES: readonly Page[] = [
     title: "Classroom",
     icon: "i-users",
     key: "w",
-    description: "Classroom: students join with their phones",
     render: () => lab?.renderProjectorView(),
     labOnly: true,
   },

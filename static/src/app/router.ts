@@ -140,8 +140,8 @@ export class Router extends Observable implements QueryParams {
     return parseRoute(this.url);
   }
 
-  /** Updates the URL to `route`. Opening a page or a group adds a history entry; other changes replace the entry. */
-  show(route: Route): void {
+  /** Updates the URL to `route`. Opening a page or a group always adds a history entry. */
+  show(route: Route, { addsHistoryEntry = false } = {}): void {
     const current = this.route;
     const isSameRoute = formatRoute(route) === formatRoute(current);
     const mustRemoveInvalidTimestamp = Number.isNaN(current.at);
@@ -160,7 +160,7 @@ export class Router extends Observable implements QueryParams {
     if (changesGroup) for (const name of GROUP_PARAMS) params.delete(name);
     const url = appendParams(formatRoute(route), params);
     const opensGroup = changesGroup && route.group;
-    if (opensGroup) history.pushState(null, "", url);
+    if (opensGroup || addsHistoryEntry) history.pushState(null, "", url);
     else history.replaceState(null, "", url);
   }
 

@@ -11,7 +11,9 @@ import { loadTimeline } from "../features/timeline";
 import "../features/jobs";
 import "../features/overview";
 import "../features/tree";
-import { overviewHooks, showsApplicationPage } from "../live/overview";
+import { nameOf, ROOT } from "../format/paths";
+import { truncateName } from "../format/truncated_names";
+import { isRecordingFile, overviewHooks, showsApplicationPage } from "../live/overview";
 import type { ViewState } from "../live/view";
 import "../playback/time_bar";
 import type { TimeBarModel } from "../playback/time_bar_model";
@@ -202,6 +204,8 @@ export class Shell extends AppComponent {
     const { view } = this;
     if (this.parentElement) Object.assign(this.parentElement.dataset, getRootDataset(view));
     if (!changed.has("view")) return;
+    const title = getDocumentTitle(view);
+    if (title && title !== document.title) document.title = title;
     const previousView = changed.get("view");
     const isNewLayout = !previousView || getLayout(previousView) !== getLayout(view);
     const isNewApplicationPage = showsApplicationPage(view) && previousView?.group !== view.group;
@@ -216,6 +220,16 @@ export class Shell extends AppComponent {
     this.querySelector("main")!.scrollTop = 0;
     document.documentElement.scrollTop = 0;
   }
+}
+
+/** Returns "" while the cluster is unknown, and for a recording file, whose title names the recording. */
+function getDocumentTitle(view: ViewState): string {
+  const { selection, clusters, status } = view;
+  const cluster = clusters.find(({ isCurrent }) => isCurrent)?.title ?? status?.cluster;
+  if (!cluster || isRecordingFile(view)) return "";
+  const { title, isGlobal } = getPage(view.page);
+  const subject = selection?.kind === "znode" ? truncateName(nameOf(selection.path) || ROOT) : title;
+  return isGlobal ? `${title} · Zooscope` : `${subject} · ${cluster} · Zooscope`;
 }
 
 function isLoading(view: ViewState): boolean {

@@ -2,7 +2,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement } from "lit/decorators.js";
 import { getNextEntryId, getSummaryPosition } from "../features/summary";
-import { hasApplicationList, isPlayingScenario } from "../live/overview";
+import { hasApplicationList, hasPresenterKeys, isPlayingScenario } from "../live/overview";
 import type { Command, ViewState, ZnodeActionId } from "../live/view";
 import { Dialog } from "../ui/dialog";
 import { messageDialog } from "../ui/form";
@@ -28,10 +28,10 @@ interface ShortcutSection {
 const KEY_LABELS: Record<string, string> = { " ": "Space", Escape: "Esc", Delete: "Del" };
 
 const GLOBAL_SHORTCUTS: readonly Shortcut[] = [
-  bind("/", "Search znodes", () => ({ type: "focus-search" })),
+  bind("/", "Search znodes (or Ctrl+K, or ⌘K)", () => ({ type: "focus-search" })),
   {
     ...bind(" ", "Freeze or unfreeze the view, or press the focused button", () => ({ type: "toggle-freeze" })),
-    isAvailable: (view) => !isPlayingScenario(view),
+    isAvailable: (view) => hasPresenterKeys(view) && !isPlayingScenario(view),
   },
   {
     keys: ["[", "]"],
@@ -53,7 +53,7 @@ const GLOBAL_SHORTCUTS: readonly Shortcut[] = [
     ...bind("p", "Toggle the projector view", () => ({ type: "toggle-presentation" })),
     isAvailable: (view) => Boolean(view.status?.lab),
   },
-  bind("t", "Toggle light or dark mode", () => ({ type: "toggle-theme" })),
+  { ...bind("t", "Toggle light or dark mode", () => ({ type: "toggle-theme" })), isAvailable: hasPresenterKeys },
   bind("Escape", "Close, clear the selection, or return to the live view", () => ({ type: "escape" })),
   { keys: ["↑", "↓", "←", "→"], description: "Navigate the tree or the diagram" },
   bind("?", "Show keyboard shortcuts", () => ({ type: "open-dialog", name: "keys" })),
@@ -74,7 +74,7 @@ const ZNODE_SHORTCUTS: readonly Shortcut[] = [
   bind("Delete", "Delete it, or all selected znodes", znodeAction("delete")),
 ];
 
-const TYPE_AHEAD: Shortcut = { keys: ["a…z"], description: "Jump to a name, instead of the letter’s shortcut" };
+const TYPE_AHEAD: Shortcut = { keys: ["a…z"], description: "Jump to a name" };
 
 const TREE_SHORTCUTS: readonly Shortcut[] = [
   TYPE_AHEAD,
@@ -88,8 +88,8 @@ const TREE_SHORTCUTS: readonly Shortcut[] = [
 
 /** Returns the shortcuts that are available to the user. The first section has the global ones. */
 export function getShortcutSections(view: ViewState): ShortcutSection[] {
-  const pageShortcuts = getAvailablePages(view).map((page) =>
-    bind(page.key, page.description, () => ({ type: "navigate", page: page.name })),
+  const pageShortcuts = (hasPresenterKeys(view) ? getAvailablePages(view) : []).map((page) =>
+    bind(page.key, page.title, () => ({ type: "navigate", page: page.name })),
   );
   const sections: ShortcutSection[] = [{ title: "", shortcuts: [...GLOBAL_SHORTCUTS, ...pageShortcuts] }];
   if (view.recording) sections.push({ title: "In the time bar", shortcuts: TIME_BAR_SHORTCUTS });

@@ -8,6 +8,7 @@ import "../features/jobs";
 import { escapeInvisible } from "../format/names";
 import { ROOT } from "../format/paths";
 import { switchTimeZone, type TimeZone, timeZone } from "../format/time_zone";
+import { hasPresenterKeys } from "../live/overview";
 import { formatPrefixes } from "../live/permissions";
 import { isConnected } from "../live/staleness";
 import type { ClusterSummary, Command, ViewState } from "../live/view";
@@ -108,8 +109,13 @@ export function renderAccountMenu(view: ViewState): TemplateResult {
   const offersProjectorView = view.page === "overview" && view.status?.lab;
   const projectorLabel = view.presentationMode ? "Exit projector view" : "Projector view";
   const item = (text: string, key: string, command: Command) =>
-    html`<button type="button" popovertarget="account" aria-keyshortcuts=${key} @click=${() => view.dispatch(command)}>
-      ${text}<kbd aria-hidden="true">${key}</kbd>
+    html`<button
+      type="button"
+      popovertarget="account"
+      aria-keyshortcuts=${key || nothing}
+      @click=${() => view.dispatch(command)}
+    >
+      ${text}${key ? html`<kbd aria-hidden="true">${key}</kbd>` : nothing}
     </button>`;
   const shortcuts = item("Keyboard shortcuts", "?", { type: "open-dialog", name: "keys" });
   return html`<button
@@ -117,7 +123,7 @@ export function renderAccountMenu(view: ViewState): TemplateResult {
       class="account-button"
       popovertarget="account"
       data-tooltip=${label}
-      aria-label=${label}
+      aria-label=${timeZone() === "utc" ? `${label}, UTC` : label}
     >
       ${view.role ? [USER_ICON, roleBadge] : icon("i-more")}
       ${timeZone() === "utc" ? html`<span class="badge">UTC</span>` : nothing}
@@ -128,7 +134,7 @@ export function renderAccountMenu(view: ViewState): TemplateResult {
       <div class="account-zone" role="group" aria-label="Time zone">
         <span>Time zone</span>${zoneButton("local", "Local")}${zoneButton("utc", "UTC")}
       </div>
-      ${item("Light or dark mode", "t", { type: "toggle-theme" })}
+      ${item("Light or dark mode", hasPresenterKeys(view) ? "t" : "", { type: "toggle-theme" })}
       ${offersProjectorView ? item(projectorLabel, "p", { type: "toggle-presentation" }) : nothing}
       ${view.role ? html`<a class="account-settings" href=${clusterUrl("/settings")}>Settings</a>` : nothing}
       ${view.role ? [renderHelp(view, shortcuts), renderAccountLinks()] : shortcuts}

@@ -82,3 +82,8 @@ export const overviewHooks: OverviewExtension = {
 export function extendOverview(extension: Partial<OverviewExtension>): void {
   Object.assign(overviewHooks, extension);
 }
+
+export const isRecordingFile = ({ playback }: ViewState): boolean => playback?.liveStatus === null;
+
+/** Whether Space and the letters for pages and the theme are shortcuts. In production, they get pressed by accident. */
+export const hasPresenterKeys = (view: ViewState): boolean => Boolean(view.status?.lab) || isRecordingFile(view);

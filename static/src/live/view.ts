@@ -54,7 +54,7 @@ type RunAnyActionCommand = { type: "run-action"; method: ActionMethod; id: strin
 
 /** Changes what the page shows. */
 type ViewCommand =
-  | { type: "navigate"; page: PageName }
+  | { type: "navigate"; page: PageName; selection?: Selection }
   | { type: "select"; selection: Selection }
   | { type: "close-inspector" }
   /** Shows the election, lock or other group of znodes at `path`. */

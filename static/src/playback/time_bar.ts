@@ -102,8 +102,8 @@ export class TimeBar extends AppComponent {
     const { player } = this.model;
     const { dispatch } = this.view;
     const playButton = player.playing
-      ? iconButton("i-freeze", "Freeze", "Freeze the view (Space)", () => dispatch({ type: "toggle-freeze" }))
-      : iconButton("i-play", "Play", "Play (Space)", () => player.play());
+      ? iconButton("i-freeze", "Freeze", "Freeze the view", () => dispatch({ type: "toggle-freeze" }))
+      : iconButton("i-play", "Play", "Play", () => player.play());
     // If the data comes from ZooKeeper's snapshot and log files, there is no present, only a latest state.
     const liveLabel = this.view.status?.data_directory ? "Latest" : "Now";
     const liveButton = html`<button

@@ -50,8 +50,6 @@ export class NavigationService extends Observable {
   showSession(request: SessionRequest): void {
     this.sessionRequest = request;
     this.dispatch({ type: "navigate", page: "sessions" });
-    // On a phone, the inspector would cover the session.
-    this.dispatch({ type: "close-inspector" });
     this.notify();
   }
 

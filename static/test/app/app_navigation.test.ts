@@ -2,44 +2,26 @@
 // `startApp` opens the overview of a live lab with two client processes, atlas and boreas.
 import { beforeEach, describe, expect, it } from "vitest";
 import { App, type AppOptions } from "../../src/app/app";
-import { diagramOf, startApp } from "./app_fixture";
+import { startApp } from "./app_fixture";
 
 describe("the selection", () => {
   it("keeps the selection in the URL", () => {
     const { app } = startApp();
     app.dispatch({ type: "select", selection: { kind: "node", id: "boreas" } });
     expect(location.search).toBe("?node=boreas");
-    app.dispatch({ type: "navigate", page: "znodes" });
-    expect(location.pathname + location.search).toBe("/znodes");
-    app.dispatch({ type: "navigate", page: "overview" });
-    expect(app.view().selection).toEqual({ kind: "node", id: "boreas" });
     app.dispatch({ type: "escape" });
     expect(location.search).toBe("");
   });
 
-  it("restores a page's selection unless it was closed", () => {
+  it("closes the inspector on another page, and returns to the last znode on the Znodes page", () => {
     const { app } = startApp();
-    // The overview and the lab page can show a selected node, but the znodes page cannot.
-    const node = { kind: "node", id: "atlas" } as const;
-    app.dispatch({ type: "select", selection: node });
+    const znode = { kind: "znode", path: "/config" } as const;
+    app.dispatch({ type: "select", selection: znode });
+    app.dispatch({ type: "select", selection: { kind: "node", id: "atlas" } });
+    app.dispatch({ type: "navigate", page: "servers" });
+    expect(app.view().selection).toBeNull();
     app.dispatch({ type: "navigate", page: "znodes" });
-    expect(app.view().selection).toBeNull();
-    app.dispatch({ type: "navigate", page: "lab" });
-    expect(app.view().selection).toEqual(node);
-    app.dispatch({ type: "escape" });
-    app.dispatch({ type: "navigate", page: "overview" });
-    expect(app.view().selection).toBeNull();
-  });
-
-  it("drops a removed node from the selection when navigating", () => {
-    const { app, backend } = startApp();
-    app.dispatch({ type: "select", selection: { kind: "node", id: "boreas" } });
-    app.dispatch({ type: "navigate", page: "lab" });
-    expect(app.view().selection).toEqual({ kind: "node", id: "boreas" });
-    backend.sendSnapshot("diagram", diagramOf("atlas"), { seq: 2 });
-    app.dispatch({ type: "navigate", page: "overview" });
-    expect(app.view().selection).toBeNull();
-    expect(location.search).toBe("");
+    expect(app.view().selection).toEqual(znode);
   });
 });
 

@@ -109,6 +109,21 @@ def check_keyboard_navigation(page: Page) -> None:
         page.tab.go_back()
 
 
+def check_dead_server(page: Page) -> None:
+    page.tab.set_viewport_size({"width": 1366, "height": 768})
+    expect(page.find(".server-list-reason")).to_be_visible()
+    expect(page.find(".application-row").nth(3)).to_be_in_viewport()
+    expect(page.find(".server-list tr").last).to_be_in_viewport()
+    page.tab.set_viewport_size(DESKTOP_VIEWPORT)
+
+    page.find(".overview-events").get_by_text("Incident", exact=True).first.click()
+    page.button("Silence…", exact=True).click()
+    page.tab.get_by_label("Reason").fill("maintenance")
+    page.tab.keyboard.press("Enter")
+    page.button("End silence").click()
+    expect(page.button("Silence…", exact=True)).to_be_visible()
+
+
 def test_overview_reports_application_server_and_quorum_failures(
     page: Page, servers: RunningEnsemble, sample: SampleCluster
 ) -> None:
@@ -135,7 +150,10 @@ def test_overview_reports_application_server_and_quorum_failures(
     summary = cluster["summary"].replace("`", "")
     expect(banner).to_contain_text(summary)
 
-    page.tab.keyboard.press("g")
+    check_dead_server(page)
+
+    page.find(".clusters summary").click()
+    page.find(".all-clusters").click()
     expect(page.find(".clusters-page .health-label")).to_have_text(["Critical", "Warning"])
     expect(page.find(".clusters-page tr", "prod")).to_contain_text(summary)
     assert find_accessibility_violations(page) == []

@@ -321,6 +321,8 @@ def test_ui_and_api_search_find_the_same_znodes(operator: Page, client: KazooCli
     user.press("Enter")
     expect(operator.row("report")).to_have_attribute("aria-selected", "true")
     assert user.steps == 7
+    expect(operator.find(".znode-pane h2")).to_be_focused()
+    user.press("/")
     user.press("Escape")
     expect(hits).to_have_count(0)
 

@@ -17,7 +17,8 @@ import { renderLink } from "../../ui/links";
 import { renderEvents } from "../events";
 import { renderHeading, renderSection } from "./fragments";
 import { renderExplanation } from "./problem_details";
-import { getProblemTarget, INCIDENT_PARAM, renderStatusLabel } from "./problems";
+import { getProblemTarget, getReports, INCIDENT_PARAM, renderStatusLabel } from "./problems";
+import { renderSilenceButton } from "./silences";
 
 const REFRESH_INTERVAL_MS = 5_000;
 /** Events this close to an incident are listed with it. The report has more distant ones too, which are collapsed. */
@@ -84,12 +85,16 @@ export class IncidentPage extends AppComponent {
       view.dispatch({ type: "seek", at: since, after: true });
     };
     const showCharts = () => this.querySelector("zs-metric-charts > *")?.scrollIntoView();
+    // The incident's own copy of the problem does not follow its silence.
+    const activeProblems = until === undefined ? getReports(view).flatMap(({ problems = [] }) => problems) : [];
+    const activeProblem = activeProblems.find((candidate) => candidate.id === problem.id);
     const exportUrl = clusterUrl(`/api/incidents/${encodeURIComponent(id)}/export`);
     return html`<h1 class="status-headline">Incident: ${escapeInvisible(problem.title)}</h1>
       <p>${renderStatusLabel(problem.severity)} ${renderMessage(problem.message)}</p>
       <p class="health-note">${period}</p>
       <div class="problem-actions">
         ${until === undefined ? renderLink(this, getProblemTarget(problem), "View problem", "btn-small") : nothing}
+        ${activeProblem ? renderSilenceButton(this, activeProblem) : nothing}
         ${view.recording ? html`<button class="btn-small" @click=${seek}>Time travel to the start</button>` : nothing}
         <button class="btn-small" @click=${showCharts}>Charts</button>
         <a class="btn-small" href=${exportUrl} download>Export as Markdown</a>

@@ -26,7 +26,7 @@ import { renderRecoverButton } from "../actions";
 import { DismissDialog } from "./dismiss_dialog";
 import { renderSnippet } from "../../ui/snippet";
 import { INCIDENT_PARAM, renderStateTags, renderStatusLabel } from "./problems";
-import { describeScope, endSilence, formatSilenceTime, SilenceDialog } from "./silences";
+import { describeScope, formatSilenceTime, renderSilenceButton } from "./silences";
 import "./trend_chart.css";
 import "./problem_details.css";
 import "./problem_list.css";
@@ -211,7 +211,7 @@ export class ProblemDetails extends AppComponent {
       ${measurement ? keyed(severity, this.renderMeasurement(measurement)) : nothing} ${renderExplanation(problem)}
       <div class="problem-actions">
         ${renderRecoverButton(this.view, problem)} ${incidentLink || nothing} ${this.renderSubjectButton()}
-        ${this.renderSilenceButton()} ${this.renderDismissButton()}
+        ${renderSilenceButton(this, problem)} ${this.renderDismissButton()}
       </div>
       <footer>${this.renderSince()} ${this.renderLinks()}</footer>
     </section>`;
@@ -272,14 +272,6 @@ export class ProblemDetails extends AppComponent {
     return html`<button type="button" class="btn-small" @click=${this.openSubject}>${label}</button>`;
   }
 
-  private renderSilenceButton(): unknown {
-    const { permissions, connection } = this.view;
-    if (!permissions.has("health.silence")) return nothing;
-    return html`<button type="button" class="btn-small" ?disabled=${connection.stale} @click=${this.toggleSilence}>
-      ${this.problem.silence ? "End silence" : "Silence…"}
-    </button>`;
-  }
-
   private renderDismissButton(): unknown {
     const { permissions, connection } = this.view;
     if (!this.problem.is_dismissible || !permissions.has("health.silence")) return nothing;
@@ -292,15 +284,10 @@ export class ProblemDetails extends AppComponent {
     const { navigation } = this.services;
     if (kind === "session") return navigation.showSession({ id: subject, showWrites: false });
     if (kind === "application") return openTarget(this, { group: subject });
-    openTarget(this, { page: kind === "znode" ? "znodes" : "servers" });
-    if (kind === "znode") navigation.showZnode(subject);
+    if (kind === "znode")
+      return this.view.dispatch({ type: "navigate", page: "znodes", selection: { kind, path: subject } });
+    openTarget(this, { page: "servers" });
     if (kind === "server") openTarget(this, { server: subject });
-  };
-
-  private readonly toggleSilence = async (): Promise<void> => {
-    const { problem } = this;
-    if (problem.silence) await endSilence(this, problem.silence);
-    else this.services.dialogs.open(new SilenceDialog(problem));
   };
 }
 

@@ -122,7 +122,18 @@ export class SilenceDialog extends Dialog {
   }
 }
 
-export async function endSilence({ services }: AppComponent, { id = "" }: Silence): Promise<void> {
+/** Renders the button that silences an active problem, or ends its silence. */
+export function renderSilenceButton(host: AppComponent, problem: Problem): unknown {
+  const { permissions, connection } = host.view;
+  if (!permissions.has("health.silence")) return nothing;
+  const { silence } = problem;
+  const toggle = () => (silence ? endSilence(host, silence) : host.services.dialogs.open(new SilenceDialog(problem)));
+  return html`<button type="button" class="btn-small" ?disabled=${connection.stale} @click=${toggle}>
+    ${silence ? "End silence" : "Silence…"}
+  </button>`;
+}
+
+async function endSilence({ services }: AppComponent, { id = "" }: Silence): Promise<void> {
   const outcome = await services.api.request("DELETE", "/api/silences/{id}", { params: { id } });
   reportOutcome(services.toasts, "End silence", outcome);
 }

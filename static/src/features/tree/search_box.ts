@@ -27,7 +27,9 @@ const KEY_STEPS: Record<string, number> = { ArrowDown: 1, ArrowUp: -1, PageDown:
 const AGE_INTERVAL_MS = 1_000;
 
 export function focusTreeSearch(): void {
-  document.querySelector<HTMLInputElement>(".search-field input")?.focus();
+  const field = document.querySelector<HTMLInputElement>(".search-field input");
+  field?.focus();
+  field?.select();
 }
 
 /**
@@ -181,13 +183,15 @@ export class TreeSearchBox extends AppComponent {
     this.services.tree.focus();
   };
 
-  private openHit(index: number): void {
+  private async openHit(index: number): Promise<void> {
     const hit = this.search.hits[index];
     if (!hit) return;
     this.search.setActiveIndex(index);
     // A hit in a znode's data has an excerpt in `text`. Highlight that match in the inspector.
     if (hit.text) this.services.navigation.highlightMatch(hit.path, splitExcerpt(hit));
-    void this.finder.goTo(hit.path);
+    const wasFound = await this.finder.goTo(hit.path);
+    // The inspector renders in the next frame.
+    if (wasFound) requestAnimationFrame(() => document.querySelector<HTMLElement>(".znode-pane h2")?.focus());
   }
 
   protected override render(): TemplateResult {
@@ -288,7 +292,12 @@ export class TreeSearchBox extends AppComponent {
   private renderHit(hit: SearchHit, index: number, previousHit: SearchHit | undefined): TemplateResult {
     const isFirstInField = hit.matched_in !== previousHit?.matched_in;
     const heading = html`<li class="hit-heading" role="presentation">In ${FIELD_LABELS[hit.matched_in]}</li>`;
-    const option = renderSearchHit(hit, `hit-${index}`, index === this.search.activeIndex, () => this.openHit(index));
+    const option = renderSearchHit(
+      hit,
+      `hit-${index}`,
+      index === this.search.activeIndex,
+      () => void this.openHit(index),
+    );
     return html`${isFirstInField ? heading : nothing}${option}`;
   }
 }

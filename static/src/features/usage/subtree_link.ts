@@ -6,10 +6,7 @@ import { styles } from "../../ui/styles_directive";
 
 /** Renders a path that opens in the znode tree, above a bar that fills `barFraction` (0 to 1) of the cell. */
 export function renderSubtreeLink({ dispatch }: ViewState, path: string, barFraction: number): TemplateResult {
-  const showInTree = (): void => {
-    dispatch({ type: "select", selection: { kind: "znode", path } });
-    dispatch({ type: "navigate", page: "znodes" });
-  };
+  const showInTree = (): void => dispatch({ type: "navigate", page: "znodes", selection: { kind: "znode", path } });
   return html`<button type="button" class="link" data-tooltip="Show in the znode tree" @click=${showInTree}>
       ${path === ROOT ? "/" : renderZnodePath(path)}
     </button>

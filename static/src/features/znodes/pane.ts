@@ -145,7 +145,7 @@ export class ZnodePane extends AppComponent {
     const name = isTopLevel ? path : nameOf(path);
     // Until the znode has loaded, guess from its name.
     const isSequential = znode?.sequential ?? (!isTopLevel && parseSequentialName(name) !== null);
-    return html`<h2 class="znode-name">${renderZnodeName(name, { sequential: isSequential })}</h2>`;
+    return html`<h2 class="znode-name" tabindex="-1">${renderZnodeName(name, { sequential: isSequential })}</h2>`;
   }
 
   /** Says what the znode is, above its Stat. If its kind is unknown, the description of `ephemeralOwner` says why. */

@@ -55,8 +55,7 @@ describe("the problems", () => {
     expect(page.find(".trend-canvas").getAttribute("aria-label")).toBe("Trend: from 88.1 KiB to 881 KiB in 1 h.");
     await page.click("Open znode");
     expect(page.commands).toEqual([
-      { type: "navigate", page: "znodes" },
-      { type: "select", selection: { kind: "znode", path: "/config" } },
+      { type: "navigate", page: "znodes", selection: { kind: "znode", path: "/config" } },
     ]);
   });
 

@@ -87,8 +87,7 @@ describe("UsagePage", () => {
     const page = await mountPage(USAGE);
     await page.click("jobs");
     expect(page.commands).toEqual([
-      { type: "select", selection: { kind: "znode", path: "/jobs/done" } },
-      { type: "navigate", page: "znodes" },
+      { type: "navigate", page: "znodes", selection: { kind: "znode", path: "/jobs/done" } },
     ]);
   });
 
