@@ -8,7 +8,6 @@ import subprocess
 import sys
 from pathlib import Path
 
-import click
 import pytest
 
 from dashboard.server import raise_open_file_limit
@@ -92,6 +91,5 @@ def test_course_names_its_skipped_scenarios_and_is_saved_only_if_the_others_pass
         catalog = json.loads(read_course_json(path))["scenarios"]
         assert {entry["name"] for entry in catalog if entry.get("blocked_reason")} == RELAYED_SCENARIOS
     else:
-        with pytest.raises(click.ClickException):
-            invoke(*arguments)
+        assert invoke(*arguments) == 1
         assert path.read_text() == "earlier"
