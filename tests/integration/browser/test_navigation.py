@@ -48,6 +48,8 @@ def test_back_returns_from_a_listed_child_to_its_parent(page: Page) -> None:
     expect(page.find(".znode-pane h2")).to_have_text("payments")
     tab.go_forward()
     expect(page.find(".znode-pane h2")).to_have_text("database.json")
+    active_row = tab.locator(f"[id='{tab.get_by_role('tree').get_attribute('aria-activedescendant')}']")
+    expect(active_row).to_contain_text("database.json")
 
     page.find(".top-bar .nav a", "Sessions").click()
     expect(tab).to_have_title(re.compile("^Sessions · "))

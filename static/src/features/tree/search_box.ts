@@ -190,8 +190,11 @@ export class TreeSearchBox extends AppComponent {
     // A hit in a znode's data has an excerpt in `text`. Highlight that match in the inspector.
     if (hit.text) this.services.navigation.highlightMatch(hit.path, splitExcerpt(hit));
     const wasFound = await this.finder.goTo(hit.path);
+    if (!wasFound) return;
+    // Keys would otherwise act on the checked rows, instead of the znode that has the focus.
+    this.services.znodeSelection.clear();
     // The inspector renders in the next frame.
-    if (wasFound) requestAnimationFrame(() => document.querySelector<HTMLElement>(".znode-pane h2")?.focus());
+    requestAnimationFrame(() => document.querySelector<HTMLElement>(".znode-pane h2")?.focus());
   }
 
   protected override render(): TemplateResult {
@@ -252,7 +255,7 @@ export class TreeSearchBox extends AppComponent {
 
   private readonly toggleOptions = (): void => {
     this.areOptionsRequested = !this.areOptionsRequested;
-    focusTreeSearch();
+    this.querySelector("input")?.focus();
   };
 
   private renderSearchOptions(): TemplateResult {

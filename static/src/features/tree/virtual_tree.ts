@@ -304,7 +304,11 @@ export class VirtualTree implements RenderableTree {
     const { selectedPath } = this.rowContext.highlights;
     if (selectedPath === this.lastRevealedSelection) return;
     this.lastRevealedSelection = selectedPath;
-    if (selectedPath !== null && selectedPath !== ROOT) void this.finder.show(selectedPath);
+    if (selectedPath === null) return;
+    // Keys act on the active line. After Back, that must not be the znode that the user has left.
+    const lineNumber = this.layout.find(selectedPath);
+    if (lineNumber !== undefined) this.active = { lineNumber, path: selectedPath };
+    if (selectedPath !== ROOT) void this.finder.show(selectedPath);
   }
 
   private readonly handleResize = (): void => {

@@ -1,7 +1,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { escapeInvisible } from "../../format/names";
-import { formatBytes, formatCount, pluralize } from "../../format/numbers";
+import { formatBytes, pluralize } from "../../format/numbers";
 import { joinPath } from "../../format/paths";
 import { renderTruncatedName } from "../../format/truncated_names";
 import { isOnDemand } from "../../live/on_demand";
@@ -59,7 +59,7 @@ export class FirstChildren extends AppComponent {
     return html`<ul class="first-children" aria-label="Children">
         ${this.rows.map(this.renderRow)}
       </ul>
-      ${omittedCount > 0 ? html`<p class="znode-empty">${formatCount(omittedCount)} not listed here.</p>` : nothing}
+      ${omittedCount > 0 ? html`<p class="znode-empty">This list leaves out ${pluralize(omittedCount, "child", "children")}.</p>` : nothing}
       ${errorNote(problem)}`;
   }
 
@@ -71,6 +71,7 @@ export class FirstChildren extends AppComponent {
     const open = (): void => {
       // The button is about to disappear, and would take the focus with it.
       this.closest(".znode-pane")?.querySelector("h2")?.focus();
+      this.services.znodeSelection.clear();
       this.services.navigation.showZnode(path);
     };
     return html`<li><button class="link" @click=${open}>${renderTruncatedName(name)}</button><bdi>${value}</bdi></li>`;
