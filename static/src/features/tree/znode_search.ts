@@ -296,6 +296,7 @@ const MAX_LOADED_DELETIONS = 500;
 const MAX_LISTED_DELETIONS = 5;
 
 interface DeletionResult {
+  isTruncated?: boolean;
   deletions: RecordedChange[];
   error: ErrorInfo | null;
 }
@@ -328,10 +329,14 @@ export class DeletedZnodeSearch {
 
   /** Returns the latest deletion of each matching znode, newest first. Of a deleted subtree, keeps only the root. */
   private async load(text: string, signal: AbortSignal): Promise<DeletionResult> {
-    const outcome = text ? await this.options.load(text, signal) : null;
+    // The history matches only one word, so the others are checked here.
+    const [longest, ...others] = text.split(/\s+/).sort((a, b) => b.length - a.length);
+    const outcome = longest ? await this.options.load(longest, signal) : null;
     if (!outcome) return { deletions: [], error: null };
     const { ok, value, error } = outcome;
-    const newestFirst = ok ? value.toReversed() : [];
+    const hasOtherWords = ({ path }: RecordedChange): boolean =>
+      others.every((word) => path.toLowerCase().includes(word.toLowerCase()));
+    const newestFirst = ok ? value.filter(hasOtherWords).reverse() : [];
     // Deletions that were found together, as after a gap, share a zxid and can be in any order.
     const deletions = newestFirst.filter(
       (change, index) =>
@@ -339,14 +344,14 @@ export class DeletedZnodeSearch {
           path === change.path ? other < index : (other < index || zxid === change.zxid) && isUnder(change.path, path),
         ),
     );
-    return { deletions, error };
+    return { deletions, error, isTruncated: ok && value.length >= MAX_LOADED_DELETIONS };
   }
 
   /** Omits the paths in `liveHits`, which have been created again and are already listed. */
   render(view: ViewState, liveHits: readonly SearchHit[]): unknown {
     if (!this.options.getQuery()) return nothing;
     if (this.task.status === TaskStatus.PENDING) return html`<p class="search-history">Searching deleted znodes…</p>`;
-    const { deletions = [], error } = this.task.value ?? {};
+    const { deletions = [], error, isTruncated } = this.task.value ?? {};
     // "no-recording" means that the history is disabled, which is not an error.
     if (error && error.code !== "no-recording") {
       const message = `Could not search deleted znodes. ${escapeInvisible(error.message)}`;
@@ -356,7 +361,8 @@ export class DeletedZnodeSearch {
       .filter(({ path }) => !liveHits.some((hit) => hit.path === path))
       .slice(0, MAX_LISTED_DELETIONS);
     if (!listed.length) {
-      const reach = liveHits.length || error ? "" : formatHistoryReach(view.status?.history, view.serverNow);
+      const reach =
+        liveHits.length || error || isTruncated ? "" : formatHistoryReach(view.status?.history, view.serverNow);
       return reach ? html`<p class="search-history">No deleted znode matches. ${reach}</p>` : nothing;
     }
     return html`<h2 class="hit-heading">Deleted</h2>
