@@ -69,7 +69,7 @@ const TIME_BAR_SHORTCUTS: readonly Shortcut[] = [
 const ZNODE_SHORTCUTS: readonly Shortcut[] = [
   bind("Shift+N", "Create a child", znodeAction("create")),
   { ...bind("Shift+E", "Edit data", znodeAction("edit")), isAvailable: (view) => view.hasEditor },
-  bind("Shift+M", "Move", znodeAction("move")),
+  bind("Shift+M", "Rename or move", znodeAction("move")),
   bind("F2", "Rename or move", znodeAction("move")),
   bind("Delete", "Delete it, or all selected znodes", znodeAction("delete")),
 ];

@@ -70,7 +70,8 @@ export function form(content: TemplateResult, submit: () => void): TemplateResul
     submit();
   };
   const handleKeyDown = (event: KeyboardEvent): void => {
-    if (event.key === "Enter" && !event.isComposing && event.target instanceof HTMLInputElement) handleSubmit(event);
+    const isField = event.target instanceof HTMLInputElement && event.target.type !== "file";
+    if (event.key === "Enter" && !event.isComposing && isField) handleSubmit(event);
   };
   return html`<form class="dialog-form" novalidate @submit=${handleSubmit} @keydown=${handleKeyDown}>${content}</form>`;
 }

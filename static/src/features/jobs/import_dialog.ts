@@ -102,7 +102,8 @@ export class ImportDialog extends Dialog {
       hint: "Such as conf. Leave empty for the whole zip.",
       onInput: (value) => (this.zipDirectory = value),
     });
-    const hint = source.kind === "export" ? this.renderOrigin(source.origin) : "Dot files are ignored.";
+    const ignored = source.kind === "directory" ? "Dot files and empty directories" : "Dot files";
+    const hint = source.kind === "export" ? this.renderOrigin(source.origin) : `${ignored} are ignored.`;
     const first = error ? null : this.findFirstZnode(source);
     const landing =
       first &&

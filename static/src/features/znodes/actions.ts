@@ -180,7 +180,7 @@ function rejectUnreadable({ unreadable }: ActionTarget): string {
 }
 
 function rejectForbiddenDeletion({ path, children }: ActionTarget, permissions: PathPermissions): string {
-  if (children === 0) return permissions.allows("znode.delete", path) ? "" : "You may delete only subtrees here.";
+  if (children === 0) return permissions.allows("znode.delete", path) ? "" : "You need the znode.delete permission.";
   if (permissions.allowsInSubtree("subtree.delete", path)) return "";
   return `It has ${pluralize(children, "child", "children")}, and you may not delete this subtree.`;
 }
