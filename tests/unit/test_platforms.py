@@ -91,5 +91,5 @@ def test_course_names_its_skipped_scenarios_and_is_saved_only_if_the_others_pass
         catalog = json.loads(read_course_json(path))["scenarios"]
         assert {entry["name"] for entry in catalog if entry.get("blocked_reason")} == RELAYED_SCENARIOS
     else:
-        assert invoke(*arguments) == 1
+        assert invoke(*arguments).return_value == 1
         assert path.read_text() == "earlier"
