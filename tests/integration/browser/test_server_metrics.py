@@ -82,7 +82,7 @@ def read_series(page: Page, since_ms: float) -> dict[str, list[float]]:
     return means_by_kind
 
 
-def test_charts_match_mntr_and_are_visible_without_scrolling(page: Page, ensemble: RunningEnsemble) -> None:
+def test_charts_match_mntr(page: Page, ensemble: RunningEnsemble) -> None:
     page.open("/servers")
     page.wait_until("rates are known", lambda: read_series(page, 0).get("connection_rate", [])[-1:] == [0])
     # A young bridge averages over the few seconds that it has seen. Each rate is right, but their sum is then too high.
