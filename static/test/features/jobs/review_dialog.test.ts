@@ -142,7 +142,7 @@ it("offers the earlier changes of a busy subtree that has no recent burst", asyn
   });
   page.fakeTree.add("/parent");
   await page.open(new ReviewDialog("restore", { path: "/parent/busy" }));
-  await waitFor(() => expect(page.text()).toContain("no recent change"));
+  await waitFor(() => expect(page.text()).toContain("No burst"));
   await page.click("Show earlier changes");
   expect(requests.at(-1)).toMatchObject({ bursts_before: "ff-0" });
 });
