@@ -129,6 +129,7 @@ export class App {
   /** Opens a route from the address bar or the browser's history. */
   openRoute(route: Route): void {
     this.setFollowing(route.follow === true);
+    this.options.services.znodeSelection.clear();
     this.applyRoute(route);
   }
 
@@ -175,6 +176,7 @@ export class App {
       case "navigate":
         // Going to the Health page while it shows an incident returns to the list.
         if (command.page === "health") this.options.router.setParam(INCIDENT_PARAM, null, { addsHistoryEntry: true });
+        this.options.services.znodeSelection.clear();
         return navigation.goToPage(command.page, command.selection);
       case "select":
         if (command.selection?.kind === "znode")

@@ -84,3 +84,16 @@ def test_ls_and_the_tree_list_the_holder_of_a_lock_first(page: Page, server: Run
         page.open(znode_url(paths[0]))
         expect(page.find(".row-name", "-000")).to_have_text([path.removeprefix("/lock/") for path in paths])
         assert Client(directory / "home").paths("ls /lock") == paths
+
+
+def test_delete_key_after_back_ignores_the_checked_rows(page: Page, server: RunningEnsemble) -> None:
+    with server.client() as client:
+        for name in ("one", "two", "three"):
+            client.create(f"/back/{name}", makepath=True)
+    tab = page.open(znode_url("/back/one")).tab
+    page.find(".row-name", "two").click()
+    page.find(".row-name", "three").click(modifiers=["ControlOrMeta"])
+    tab.go_back()
+    expect(page.find(".znode-pane h2")).to_have_text("one")
+    tab.get_by_role("tree").press("Delete")
+    expect(page.find("dialog[open] h2")).to_contain_text("/back/one")

@@ -306,8 +306,7 @@ export class VirtualTree implements RenderableTree {
     this.lastRevealedSelection = selectedPath;
     if (selectedPath === null) return;
     // Keys act on the active line. After Back, that must not be the znode that the user has left.
-    const lineNumber = this.layout.find(selectedPath);
-    if (lineNumber !== undefined) this.active = { lineNumber, path: selectedPath };
+    this.active = { lineNumber: this.layout.find(selectedPath) ?? -1, path: selectedPath };
     if (selectedPath !== ROOT) void this.finder.show(selectedPath);
   }
 
