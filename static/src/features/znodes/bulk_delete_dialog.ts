@@ -113,6 +113,7 @@ export class BulkDeleteDialog extends Dialog {
     // znodes. For the subtrees, `plans` shows the warnings from their dry runs.
     const subtrees = new Set(this.subtreePaths);
     const leaves = this.paths.filter((path) => !subtrees.has(path));
+    const redactedCount = this.znodes.filter(({ path, redacted }) => redacted && !subtrees.has(path)).length;
     // Until the count arrives, use the numbers of children that the znodes had when they were selected.
     const needsTypedConfirmation = total ? subtreeCount > 0 : this.znodes.some(({ children }) => children > 0);
     const confirmationField = textField({
@@ -127,6 +128,7 @@ export class BulkDeleteDialog extends Dialog {
       html`<h2 id="dialog-title">${this.heading}?</h2>
         ${renderWriteWarning(this.view, ...leaves)} ${this.counter.render()} ${this.hiddenAcls.renderForExport()}
         ${this.backup.render()}
+        ${redactedCount ? note("unknown", `The data of ${pluralize(redactedCount, "redacted znode")} cannot be restored.`) : nothing}
         <p>${subtreeCount < this.paths.length ? LEAF_RULE : nothing} ${subtreeCount > 0 ? SUBTREE_RULE : nothing}</p>
         ${this.batch.renderSteps((path) => describeSize(this.counter.get(path)))}
         ${subtreeCount > 0 ? this.renderSubtreeWarning(subtreeCount) : nothing}
