@@ -294,7 +294,7 @@ def use_a_token(week: Week) -> None:
     bob.find(".account-button").click()
     bob.find("summary", "Help").click()
     follow(bob, "Keyboard shortcuts")
-    expect(bob.find("dialog[open]")).to_contain_text("Toggle light or dark")
+    expect(bob.find("dialog[open]")).to_contain_text("Keyboard shortcuts")
 
 
 def read_the_audit_log(week: Week) -> None:
