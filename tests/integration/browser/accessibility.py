@@ -22,14 +22,14 @@ RUN_AXE_SCRIPT = """async ([selector, options]) => {
     document.adoptedStyleSheets.push(undimmed);
     const {violations} = await axe.run(selector, {resultTypes: ['violations'], ...options});
     document.adoptedStyleSheets = document.adoptedStyleSheets.filter((sheet) => sheet !== undimmed);
-    return violations.filter(({impact}) => impact === 'serious' || impact === 'critical')
+    return violations
         .map(({id, nodes}) => [id, ...nodes.map((item) => item.html.slice(0, 200) + item.failureSummary)].join(' '));
 }"""
 PHONE_VIEWPORT: ViewportSize = {"width": 390, "height": 844}
 
 
 def find_accessibility_violations(page: Page, selector: str = "html", *, check_contrast: bool = True) -> list[str]:
-    """Return the serious axe violations. Contrast is checked in both themes."""
+    """Return the axe violations. Contrast is checked in both themes."""
     page.tab.evaluate(AXE_PATH.read_text())
     page.tab.emulate_media(color_scheme="dark")
     rules = {"rules": EXTRA_RULES | {"color-contrast": {"enabled": check_contrast}}}
