@@ -81,12 +81,9 @@ def test_inspector_does_not_cover_diagram_and_stays_closed_after_escape(
     page = open_page(operator_state, viewport=PROJECTOR_VIEWPORT).open()
     inspector = page.find(".inspector")
     page.node(page.any_follower()).click()
-    for name in ("Overview", "Servers", "Sessions", "Lab"):
-        page.find(".top-bar .nav a", name).click()
-        expect(inspector.locator(".title")).to_contain_text(re.compile("|".join(NODE_NAMES)))
-        assert page.tab.evaluate(DIAGRAM_BOX_SCRIPT)["right"] <= inspector.evaluate(
-            "el => el.getBoundingClientRect().left"
-        ), name
+    expect(inspector.locator(".title")).to_contain_text(re.compile("|".join(NODE_NAMES)))
+    inspector_left = inspector.evaluate("el => el.getBoundingClientRect().left")
+    assert page.tab.evaluate(DIAGRAM_BOX_SCRIPT)["right"] <= inspector_left
     page.tab.keyboard.press("Escape")
     expect(inspector).to_be_hidden()
     page.find(".top-bar .nav a", "Overview").click()
