@@ -114,7 +114,7 @@ class StreamSource:
     def add(self, items: Sequence[Transaction | TransactionGap]) -> bool:
         """Queue items from the stream. Return False if there was a gap or the buffer overflowed."""
         assert self._stream is not None
-        return self.buffer.extend(items, self._stream.complete_zxid)
+        return self.buffer.extend(items, self._stream.complete_zxid, self._clock())
 
     def take_over(self, zxid: int) -> None:
         """Continue after ``zxid``, up to which the watches have reported every change.
@@ -179,8 +179,7 @@ class StreamSource:
             self._failed_lag_checks = 0
             return StreamLag.NONE
         self._failed_lag_checks += 1
-        is_transferring = self._stream is not None and self._stream.is_transferring
-        grace_seconds = TRANSFER_GRACE_SECONDS if is_transferring else STREAM_GRACE_SECONDS
+        grace_seconds = TRANSFER_GRACE_SECONDS if self._is_transferring else STREAM_GRACE_SECONDS
         grace_seconds += self._session.latency_seconds  # A pause or a full link would delay the watches just as much.
         is_tolerable = self._failed_lag_checks <= grace_seconds * LAG_CHECKS_PER_SECOND
         return StreamLag.TOLERABLE if is_tolerable else StreamLag.EXCESSIVE
@@ -191,6 +190,15 @@ class StreamSource:
     def can_continue_from(self, zxid: int) -> bool:
         """Return whether the stream is healthy and has every transaction after ``zxid``."""
         return self._is_streaming and not self._failed_lag_checks and self.buffer.after_zxid <= zxid
+
+    @property
+    def is_receiving(self) -> bool:
+        """Whether transactions are known to be on their way to the buffer."""
+        return self._is_transferring or self.buffer.complete_zxid < self._session.zxid
+
+    @property
+    def _is_transferring(self) -> bool:
+        return self._stream is not None and self._stream.is_transferring
 
     @property
     def _is_streaming(self) -> bool:
@@ -212,6 +220,7 @@ class StreamSource:
         return {path: None if znode is None else self.with_true_kind(path, znode) for path, znode in states.items()}
 
     def on_clock_step(self, step_ms: float) -> None:
+        self.buffer.on_clock_step(step_ms)
         self._caught_up_at = shift(self._caught_up_at, step_ms)
         self._announced_at = shift(self._announced_at, step_ms)
         self._unapplied_times = deque(at + step_ms for at in self._unapplied_times)

@@ -5,15 +5,19 @@ from __future__ import annotations
 import math
 import time
 from collections import Counter
+from datetime import datetime
 from pathlib import Path
 
+import pytest
 from kazoo.protocol.serialization import SetData
 
-from tests.long.overhead.zooscope import serving
+from tests.long.overhead.zooscope import Zooscope, serving
+from tests.support.ensemble import connected
 from tests.support.measured_ensemble import MeasuredEnsemble
 from tests.support.polling import wait_for
 from tests.support.receiver import Receiver
 from tests.support.timeouts import TIMEOUT_SECONDS
+from tests.support.trees import create_znodes
 
 # The link carries at most a quarter of the flood. The rest would not fit into the heap.
 FLOOD_HEAP_MB = 160
@@ -41,12 +45,54 @@ def flood(ensemble: MeasuredEnsemble, path: str, data: bytes, seconds: int) -> N
     print(f"\n  wrote {megabytes_per_second:.1f} MB/s", end="")
 
 
-def test_learner_leaves_no_backlog_in_the_leader(tmp_path: Path) -> None:
+def wait_for_stream(ensemble: MeasuredEnsemble, zooscope: Zooscope) -> None:
     def records_authors() -> bool:
         ensemble.bystander.set("/marker", b"")
         changes = zooscope.list_changes("/marker")
         return hex(ensemble.bystander.client_id[0]) in str(changes[-1:])
 
+    zooscope.wait_for("the history names the authors", records_authors)
+
+
+@pytest.mark.parametrize(
+    ("count", "value_bytes", "per_transaction", "megabits_per_second"),
+    [(120_000, 10, 1_000, math.inf), (40, 500_000, 1, math.inf), (20_000, 10, 1_000, 10)],
+    ids=["many znodes", "large values", "slow link"],
+)
+def test_learner_keeps_the_authors_and_the_failover_behind_a_bulk_load(
+    tmp_path: Path, count: int, value_bytes: int, per_transaction: int, megabits_per_second: float
+) -> None:
+    """The delays depend on the machine, so they are only printed."""
+    lock = "/hadoop-ha/ns/ActiveStandbyElectorLock"
+    paths = [f"/bulk/{number % 10}/{number}" for number in range(count)]
+    tree = dict.fromkeys(("/marker", "/hadoop-ha/ns", *(f"/bulk/{number}" for number in range(10))), b"")
+
+    def list_elections_beside_traffic() -> list[dict[str, str]]:
+        ensemble.bystander.set("/marker", b"")
+        return list(zooscope.api.get("/api/events", kind="application-leader-elected")["events"])
+
+    with MeasuredEnsemble(tmp_path, tree, heap_mb=256) as ensemble:
+        client = ensemble.bystander
+        client.create(lock, b"\x0a\x03nn1", ephemeral=True)
+        ensemble.link.megabits_per_second = megabits_per_second
+        with serving(ensemble, "--learner", "plain") as zooscope, ensemble.unharmed_by("bulk load"):
+            wait_for_stream(ensemble, zooscope)
+            with connected(ensemble.hosts) as successor:
+                create_znodes(client, ((path, b"x" * value_bytes) for path in paths), per_transaction)
+                client.delete(lock)
+                _, stat = successor.create(lock, b"\x0a\x03nn2", ephemeral=True, include_data=True)
+                zooscope.wait_for("the failover is shown", list_elections_beside_traffic)
+            lag_seconds = time.time() - stat.created
+            (election,) = list_elections_beside_traffic()
+            error_seconds = datetime.fromisoformat(election["at"]).timestamp() - stat.created
+            print(f"\n  failover shown after {lag_seconds:.1f} s, and dated {error_seconds:.1f} s late", end="")
+            zooscope.wait_until_recorded(paths[-1], b"x" * value_bytes)
+            assert not zooscope.has_history_gap()
+            for path in (paths[0], paths[count // 2], paths[-1]):
+                assert hex(client.client_id[0]) in str(zooscope.list_changes(path)[-1])
+
+
+def test_learner_leaves_no_backlog_in_the_leader(tmp_path: Path) -> None:
     data = b"x" * WRITE_BYTES
     with MeasuredEnsemble(tmp_path, {"/busy": data, "/marker": b""}, heap_mb=FLOOD_HEAP_MB) as ensemble:
         with ensemble.unharmed_by("control, writes without Zooscope"):
@@ -54,7 +100,7 @@ def test_learner_leaves_no_backlog_in_the_leader(tmp_path: Path) -> None:
         ensemble.link.megabits_per_second = 10
         with serving(ensemble, "--learner", "plain") as zooscope:
             zooscope.wait_until_recorded("/busy", data)
-            zooscope.wait_for("the stream has begun", records_authors)
+            wait_for_stream(ensemble, zooscope)
             with ensemble.unharmed_by("writes"):
                 flood(ensemble, "/busy", data, 6)
                 ensemble.bystander.create("/skipped", b"in the backlog")
@@ -67,7 +113,7 @@ def test_learner_leaves_no_backlog_in_the_leader(tmp_path: Path) -> None:
                 ensemble.bystander.set("/marker", b"after")
                 zooscope.wait_until_recorded("/marker", b"after")
                 zooscope.wait_until_recorded("/skipped", b"in the backlog")
-                zooscope.wait_for("the stream has resumed", records_authors)
+                wait_for_stream(ensemble, zooscope)
                 assert ensemble.link.count_received_bytes("quorum") - streamed_bytes < MAX_BACKLOG_MB * 1e6
                 assert zooscope.has_history_gap()
 

@@ -270,7 +270,7 @@ class GroupHistory:
             self._context.event_observed.send(
                 Event(
                     "shard-leader-elected",
-                    now_ms,
+                    self._changed_at or now_ms,
                     "tree",
                     application=path,
                     product=group.product,
@@ -293,6 +293,9 @@ class GroupHistory:
             self._changed_since = self._changed_since or status.since
 
     def _finish_batch(self, now_ms: Ms) -> None:
+        # A transaction that has waited still shows the state at its arrival. After a watch event, the znode is read
+        # anew, so the states during the wait are lost.
+        state_at = (self._changed_at or now_ms) if self._context.session.uses_transaction_stream else now_ms
         self._changed_at = None
         if not self._context.session.is_serving:
             return
@@ -303,9 +306,9 @@ class GroupHistory:
             if self._detector.get(path) is None:  # The detector does not report a group that an earlier run saw.
                 self.update(path, None, now_ms)
         since = self._changed_since or now_ms
-        if not _Interval(since, now_ms).is_observed:
-            self._observed_since = now_ms
-            self._interrupt_vacancies(since, now_ms)
+        if not _Interval(since, state_at).is_observed:
+            self._observed_since = state_at
+            self._interrupt_vacancies(since, state_at)
         self._pending_since = {path: min(since, self._pending_since.get(path, since)) for path in pending}
         self._changed_since = None
 

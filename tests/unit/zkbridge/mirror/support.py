@@ -11,8 +11,8 @@ PRIVATE_ACL = (AclEntry("digest", "ann:x", "cdrwa"),)
 
 
 def apply(tree: Tree, *transactions: Transaction, preview: int = 4) -> TreeUpdate:
-    update = TreeUpdate(tree.get, "", preview, lambda acl: OPEN_ACL[0] in acl, 1_000.0)
+    update = TreeUpdate(tree.get, "", preview, lambda acl: OPEN_ACL[0] in acl)
     for transaction in transactions:
-        update.add(transaction)
+        update.add(transaction, arrived_at=1_000.0)
     tree.apply(update.states, transactions[-1].zxid)
     return update

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Sized
 from functools import partial
 
 import pytest
@@ -13,10 +13,12 @@ from msgspec.structs import replace
 
 from tests.support.fake_session import FakeSession, wait_for_requests
 from tests.support.polling import until
+from tests.support.virtual_time import VirtualTime
 from zkbridge.mirror.change_log import MAX_LOG_ENTRIES, ChangeLog
 from zkbridge.mirror.mirror import MAX_LIVE_LAG_MS, Mirror
 from zkbridge.mirror.stream_source import LAG_CHECKS_PER_SECOND, StreamLag, StreamSource
 from zkbridge.mirror.tree import Tree
+from zkbridge.mirror.watch_source import MAX_EVENTS_PER_BATCH
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.transactions import Transaction, TransactionGap, Write
 from zkbridge.model.znode import Znode, pack
@@ -166,6 +168,66 @@ async def test_stream_backlog_is_applied_in_full() -> None:
         stream.deliver(mirror, Transaction(zxid, 1_000.0, 7, writes))
     await until(lambda: log.last_id == 2 * (MAX_LOG_ENTRIES + 1))
     assert mirror.uses_stream
+
+
+@pytest.mark.parametrize("step_ms", [0, 3_600_000, -3_600_000])
+async def test_changes_behind_a_backlog_keep_their_times_of_arrival_and_their_own_batches(
+    virtual_time: VirtualTime, step_ms: int
+) -> None:
+    now = start = 10_000_000.0
+    _, stream, mirror, log = await start_streaming_mirror(lambda: now)
+    batches: list[set[float]] = []
+    mirror.on_changes = lambda changes: batches.append({change.at - start - step_ms for change in changes})
+    backlog = tuple(Write("created", f"/bulk-{index}", 0) for index in range(MAX_EVENTS_PER_BATCH))
+    stream.deliver(mirror, Transaction(2, 1.0, 7, backlog))
+    for zxid, delay_ms in enumerate((5_000, 5_010, 10_000), start=3):
+        now = start + delay_ms
+        stream.deliver(mirror, Transaction(zxid, 1.0, 7, (Write("created", f"/{zxid}", 0),)))
+    now = start + 16_000 + step_ms
+    mirror.on_clock_step(step_ms)
+    await until(lambda: log.last_id == len(backlog) + 3)
+    assert batches == [{0}, {5_000, 5_010}, {10_000}]
+
+
+async def test_batches_grow_if_each_one_is_slow(virtual_time: VirtualTime) -> None:
+    """Otherwise, a feature that needs five seconds for any batch would keep the mirror from ever catching up."""
+    now = 1_000.0
+    _, stream, mirror, log = await start_streaming_mirror(lambda: now)
+    sizes = []
+
+    def process_slowly(changes: Sized) -> None:
+        sizes.append(len(changes))
+        virtual_time.advance(5)
+
+    mirror.on_changes = process_slowly
+    stream.deliver(mirror, Transaction(2, now, 7, (Write("created", "/first", 0),)))
+    await until(lambda: log.last_id)
+    for zxid in range(3, 8):
+        now += 1_000
+        stream.deliver(mirror, Transaction(zxid, now, 7, (Write("created", f"/{zxid}", 0),)))
+    await until(lambda: log.last_id == 6)
+    assert sizes == [1, 5]
+
+
+@pytest.mark.parametrize(("pending", "pause_seconds"), [("nothing", 1), ("part of a value", 10), ("a commit", 10)])
+async def test_long_pause_between_batches_lasts_only_while_transactions_arrive(
+    virtual_time: VirtualTime, pending: str, pause_seconds: int
+) -> None:
+    session, stream, mirror, log = await start_streaming_mirror()
+    stream.is_transferring = pending == "part of a value"
+    session.reply_zxid = 3 if pending == "a commit" else 2
+    times = []
+
+    def process_slowly(changes: object) -> None:
+        times.append(virtual_time.monotonic())
+        virtual_time.advance(10)
+
+    mirror.on_changes = process_slowly
+    stream.deliver(mirror, Transaction(2, 1.0, 7, (Write("created", "/a", 0),)))
+    await until(lambda: log.last_id == 1)
+    stream.deliver(mirror, Transaction(3, 1.0, 7, (Write("created", "/b", 0),)))
+    await until(lambda: log.last_id == 2)
+    assert times[1] - times[0] - 10 == pytest.approx(pause_seconds, abs=0.9)
 
 
 async def test_mirror_stays_live_when_it_returns_to_stream_after_a_walk() -> None:

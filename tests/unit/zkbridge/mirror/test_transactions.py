@@ -130,12 +130,12 @@ def test_znode_kinds_are_known_only_up_to_a_stream_gap() -> None:
     def create_container(zxid: int) -> Transaction:
         return Transaction(zxid, 0, 7, (Write("created", f"/{zxid}", znode_kind="container"),))
 
-    buffer.extend([create_container(1)], 1)
+    buffer.extend([create_container(1)], 1, arrived_at=0)
     assert buffer.kinds_known_zxid == 0, "kinds must stay unknown, because older containers may exist"
-    buffer.extend([TransactionGap(1, 2, owners={"/2": TTL_OWNER | 5}), create_container(3)], 3)
+    buffer.extend([TransactionGap(1, 2, owners={"/2": TTL_OWNER | 5}), create_container(3)], 3, arrived_at=0)
     assert buffer.kinds_known_zxid == 3
     assert buffer.with_true_kind("/2", Znode(2, 2)).owner == TTL_OWNER | 5
-    buffer.extend([TransactionGap(3, 4), create_container(5)], 5)
+    buffer.extend([TransactionGap(3, 4), create_container(5)], 5, arrived_at=0)
     assert buffer.kinds_known_zxid == 3
     assert buffer.with_true_kind("/5", Znode(5, 5)).kind == "container"
     assert [displayed_kind(Znode(zxid), buffer.kinds_known_zxid) for zxid in (3, 4)] == ["persistent", "unknown"]
@@ -143,9 +143,9 @@ def test_znode_kinds_are_known_only_up_to_a_stream_gap() -> None:
 
 def test_buffer_tracks_its_contiguous_zxid_range() -> None:
     buffer = TransactionBuffer()
-    assert not buffer.extend([TransactionGap(0, 3), *(Transaction(zxid, 0) for zxid in (4, 5, 6))], 6)
+    assert not buffer.extend([TransactionGap(0, 3), *(Transaction(zxid, 0) for zxid in (4, 5, 6))], 6, arrived_at=0)
     assert (buffer.after_zxid, buffer.complete_zxid) == (3, 6)
     buffer.discard_through(4)
-    assert (buffer.after_zxid, [transaction.zxid for transaction in buffer.transactions]) == (4, [5, 6])
-    assert buffer.extend([], 9)
+    assert (buffer.after_zxid, [transaction.zxid for transaction, _ in buffer.transactions]) == (4, [5, 6])
+    assert buffer.extend([], 9, arrived_at=0)
     assert buffer.complete_zxid == 9

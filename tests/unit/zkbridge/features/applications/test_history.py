@@ -18,6 +18,7 @@ from tests.unit.zkbridge.features.events.support import read_events
 from zkbridge.features.applications.history import MAX_TERMS_PER_GROUP, MISSING_RETENTION_MS, TERM_RETENTION_MS
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode
+from zkbridge.protocol.groups import FailoverTiming
 from zkbridge.storage.config import DAY_MS, HistoryConfig
 from zkbridge.storage.database import Database
 from zkbridge.storage.records import RecordStore
@@ -54,6 +55,19 @@ def test_vacancy_is_recorded_between_two_terms() -> None:
         ("pg2", 11_250, 16_250),
         ("pg1", 16_250, None),
     ]
+
+
+@pytest.mark.parametrize("uses_stream", [True, False])
+def test_failover_behind_a_backlog_keeps_its_duration_only_with_the_transaction_stream(uses_stream: bool) -> None:
+    cluster = create_patroni(SimulatedCluster(lab=False))
+    cluster.put(f"{DB}/leader", b"pg1", owner=1)
+    status = SessionStatus("catching-up", cluster.now, 1, uses_transaction_stream=uses_stream)
+    cluster.advance(20_000).inputs.session.send(status, cluster.now)
+    cluster.delete(f"{DB}/leader", at=START_MS + 4_000)
+    cluster.advance(200).put(f"{DB}/leader", b"pg2", owner=2, at=START_MS + 7_000)
+    term = cluster.value("groups").leader_history[DB][-1]
+    assert (term.leader, term.since - START_MS) == ("pg2", 7_000)
+    assert term.failover == (FailoverTiming(3_000, "released") if uses_stream else None)
 
 
 @pytest.mark.parametrize("order", list(permutations(("members", "leader", "start"))))
