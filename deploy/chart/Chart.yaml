@@ -2,5 +2,5 @@ apiVersion: v2
 name: zooscope
 description: A live web dashboard for Apache ZooKeeper
 type: application
-version: 1.0.0-rc.7
-appVersion: 1.0.0rc7
+version: 1.0.0
+appVersion: 1.0.0

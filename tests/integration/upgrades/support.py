@@ -9,8 +9,15 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
+from packaging.version import Version
+
+
+def _parse_version(archive: Path) -> Version:
+    return Version(archive.name.removesuffix(".tar.xz").partition("-")[0])
+
+
 # The first archive began earlier, and only `migrate` of 1.0.0rc4 has run on it. That differs most from a new state.
-RELEASES = sorted((Path(__file__).parent / "releases").glob("*.tar.xz"))
+RELEASES = sorted((Path(__file__).parent / "releases").glob("*.tar.xz"), key=_parse_version)
 assert RELEASES, "Without an archive, pytest would skip the tests of the releases."
 
 SMALL_VALUES = [b"first", b"second"]
