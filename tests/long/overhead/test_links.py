@@ -5,8 +5,8 @@ from __future__ import annotations
 import math
 import time
 from collections import Counter
-from datetime import datetime
 from pathlib import Path
+from typing import Any
 
 import pytest
 from kazoo.protocol.serialization import SetData
@@ -67,7 +67,7 @@ def test_learner_keeps_the_authors_and_the_failover_behind_a_bulk_load(
     paths = [f"/bulk/{number % 10}/{number}" for number in range(count)]
     tree = dict.fromkeys(("/marker", "/hadoop-ha/ns", *(f"/bulk/{number}" for number in range(10))), b"")
 
-    def list_elections_beside_traffic() -> list[dict[str, str]]:
+    def list_elections_beside_traffic() -> list[dict[str, Any]]:
         ensemble.bystander.set("/marker", b"")
         return list(zooscope.api.get("/api/events", kind="application-leader-elected")["events"])
 
@@ -84,7 +84,7 @@ def test_learner_keeps_the_authors_and_the_failover_behind_a_bulk_load(
                 zooscope.wait_for("the failover is shown", list_elections_beside_traffic)
             lag_seconds = time.time() - stat.created
             (election,) = list_elections_beside_traffic()
-            error_seconds = datetime.fromisoformat(election["at"]).timestamp() - stat.created
+            error_seconds = election["at"] / 1000 - stat.created
             print(f"\n  failover shown after {lag_seconds:.1f} s, and dated {error_seconds:.1f} s late", end="")
             zooscope.wait_until_recorded(paths[-1], b"x" * value_bytes)
             assert not zooscope.has_history_gap()
