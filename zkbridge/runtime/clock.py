@@ -50,7 +50,7 @@ class Clock:
         self._offset_ms += difference_ms
         return difference_ms if abs(difference_ms) >= MIN_STEP_MS else 0
 
-    async def run(self, on_step: Callable[[Ms], None]) -> None:
+    async def run(self, on_step: Callable[[float], None]) -> None:
         """Follow the system clock until canceled. ``on_step`` runs before any other task sees the new time."""
         while True:
             await asyncio.sleep(aligned_delay(CHECK_INTERVAL_SECONDS))

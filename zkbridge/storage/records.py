@@ -75,7 +75,7 @@ class Collection(Generic[T]):
     restore: Callable[[dict[str, T], Ms], None]
     get_version: Callable[[], object]
     discard: Callable[[str], None] = lambda key: None
-    shift: Callable[[T, Ms], T] | None = None
+    shift: Callable[[T, float], T] | None = None
 
 
 # Maps each collection name to the collection's records by key.

@@ -36,7 +36,7 @@ class Event(msgspec.Struct, eq=False):
     id: int = 0
 
     @property
-    def ms_since_cause(self) -> Ms:
+    def ms_since_cause(self) -> float:
         """The milliseconds since the cause, or 0 if no cause is known."""
         return self.at - self.cause.at if self.cause is not None else 0.0
 
