@@ -70,6 +70,11 @@ class ChangeLog:
         return self._last_id
 
     @property
+    def last_at(self) -> Ms | None:
+        """The time of the latest change, or None if there is none."""
+        return self._last_at
+
+    @property
     def writes(self) -> int:
         """The total number of writes logged so far. One change can represent several writes."""
         return self._writes

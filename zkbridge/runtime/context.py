@@ -93,6 +93,15 @@ class Context:
         """Convert the current time to a clock that never steps. Use it for timers whose times nobody sees."""
         return now_ms - self.clock_steps_ms
 
+    def get_tree_time(self, now_ms: Ms) -> Ms:
+        """Return the time whose state the tree shows. It is in the past while transactions wait to be applied.
+
+        In watch mode, a changed znode is read anew, so it shows the present even if its event has waited.
+        """
+        if self.session.uses_transaction_stream and self.session.state == "catching-up":
+            return min(now_ms, max(self.change_log.last_at or 0, self.session.since))
+        return now_ms
+
     def _on_clock_step(self, step_ms: float) -> None:
         self.clock_steps_ms += step_ms
 

@@ -218,7 +218,7 @@ class GroupHistory:
             if path not in self._histories:
                 return
             group = Group(path, "", "", [])
-        at = self._changed_at or now_ms
+        at = self._get_change_time(now_ms)
         earliest = min(at, self._changed_since or at, self._pending_since.get(path, at))
         if self._is_unreadable(group):
             self._unreadable_since.setdefault(path, earliest)
@@ -270,7 +270,7 @@ class GroupHistory:
             self._context.event_observed.send(
                 Event(
                     "shard-leader-elected",
-                    self._changed_at or now_ms,
+                    self._get_change_time(now_ms),
                     "tree",
                     application=path,
                     product=group.product,
@@ -287,6 +287,10 @@ class GroupHistory:
         self._changed_since = min(earliest, self._changed_since or earliest)
         self._changed_at = max((change.at for change in changes), default=None)
 
+    def _get_change_time(self, now_ms: Ms) -> Ms:
+        """Return the latest time of a change that the detector reports now, in a batch or after postponing it."""
+        return self._changed_at or self._context.get_tree_time(now_ms)
+
     def _on_session(self, status: SessionStatus, now_ms: Ms) -> None:
         self._has_read_tree |= status.is_serving
         if not status.is_serving:
@@ -295,7 +299,7 @@ class GroupHistory:
     def _finish_batch(self, now_ms: Ms) -> None:
         # A transaction that has waited still shows the state at its arrival. After a watch event, the znode is read
         # anew, so the states during the wait are lost.
-        state_at = (self._changed_at or now_ms) if self._context.session.uses_transaction_stream else now_ms
+        state_at = self._get_change_time(now_ms) if self._context.session.uses_transaction_stream else now_ms
         self._changed_at = None
         if not self._context.session.is_serving:
             return
@@ -305,7 +309,7 @@ class GroupHistory:
         for path in self._pending_since.keys() - pending:
             if self._detector.get(path) is None:  # The detector does not report a group that an earlier run saw.
                 self.update(path, None, now_ms)
-        since = self._changed_since or now_ms
+        since = self._changed_since or state_at
         if not _Interval(since, state_at).is_observed:
             self._observed_since = state_at
             self._interrupt_vacancies(since, state_at)

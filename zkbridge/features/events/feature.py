@@ -29,7 +29,7 @@ class EventsFeature:
         if context.profile.summarizes_changes:
             summaries = ChangeSummaryTracker(self.log, applications)
             context.inputs.changes.connect(lambda changes, now_ms: summaries.add(changes))
-            context.inputs.tick.connect(summaries.update)
+            context.inputs.tick.connect(lambda now_ms: summaries.update(context.get_tree_time(now_ms)))
         context.topics.register("events", self._build_feed, depends_on=[self.log.changed])
 
     def attach(self, services: Services, records: RecordStore) -> None:

@@ -70,6 +70,23 @@ def test_failover_behind_a_backlog_keeps_its_duration_only_with_the_transaction_
     assert term.failover == (FailoverTiming(3_000, "released") if uses_stream else None)
 
 
+def test_postponed_evaluation_behind_a_backlog_keeps_the_times_of_a_failover() -> None:
+    cluster = SimulatedCluster(lab=False, live=False)
+    for broker in (1, 2):
+        cluster.put(f"/kafka/brokers/ids/{broker}", b'{"host":"h","port":1}', owner=broker, notify=False)
+    for topic in range(400):
+        cluster.put(f"/kafka/brokers/topics/t{topic}", b'{"partitions":{"0":[2]}}', notify=False)
+    cluster.put("/kafka/controller_epoch", b"1", notify=False)
+    cluster.put("/kafka/controller", b'{"brokerid":1}', owner=1, notify=False)
+    cluster.inputs.session.send(SessionStatus("live", START_MS, 1), cluster.now)
+    status = SessionStatus("catching-up", START_MS, 1, uses_transaction_stream=True)
+    cluster.advance(20_000).inputs.session.send(status, cluster.now)
+    cluster.delete("/kafka/controller", at=START_MS + 4_000)
+    cluster.put("/kafka/controller", b'{"brokerid":2}', owner=2, at=START_MS + 5_000)
+    assert "/kafka" in cluster.features.applications.detector.pending_groups
+    assert [since for _, since, _ in get_terms(cluster.advance(1_000), "/kafka")] == [0, 4_000, 5_000]
+
+
 @pytest.mark.parametrize("order", list(permutations(("members", "leader", "start"))))
 def test_history_is_independent_of_startup_order(order: tuple[str, ...]) -> None:
     cluster = SimulatedCluster(lab=False, live=False)

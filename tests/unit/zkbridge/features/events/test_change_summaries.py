@@ -12,6 +12,7 @@ from tests.support.simulated_cluster import SimulatedCluster
 from tests.unit.zkbridge.features.events.support import read_events
 from zkbridge.features.events.change_summaries import IDLE_TIMEOUT_MS, MAX_ONGOING_SUMMARIES
 from zkbridge.mirror.change_log import ChangeEntry
+from zkbridge.model.observations import SessionStatus
 from zkbridge.protocol.events import CHANGE_SUMMARY_KINDS
 from zkbridge.protocol.topics import parse_topic
 
@@ -57,6 +58,16 @@ def test_summary_ends_and_topic_stops_changing_after_idle_timeout(cluster: Simul
     assert [summary.count for summary in read_events(cluster, *CHANGE_SUMMARY_KINDS)] == [1, 1]
     change_counter = cluster.topics.revision(parse_topic("events"))
     assert cluster.advance(5_000).topics.revision(parse_topic("events")) == change_counter
+
+
+def test_changes_behind_a_long_backlog_form_one_summary(cluster: SimulatedCluster) -> None:
+    arrived_at = cluster.now
+    status = SessionStatus("catching-up", arrived_at, 1, uses_transaction_stream=True)
+    cluster.advance(2 * IDLE_TIMEOUT_MS).inputs.session.send(status, cluster.now)
+    for number in range(10):
+        cluster.advance(1_000).put(f"/app/queue/{number}", at=arrived_at + number)
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 1), cluster.now)
+    assert list_summaries(cluster) == [("znodes-created", "/app/queue", 10)]
 
 
 def test_summary_of_ephemerals_is_not_listed_until_it_has_20_changes(cluster: SimulatedCluster) -> None:
