@@ -6,6 +6,7 @@ import contextlib
 import functools
 import os
 import re
+import shlex
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any, BinaryIO, NamedTuple
@@ -78,8 +79,11 @@ def _find_local_instance(environ: Mapping[str, str]) -> Path:
             f"ZOOSCOPE_URL and ZOOSCOPE_TOKEN. See {GUIDE}."
         )
     if len(running) > 1:
-        choices = "".join(f"\n  ZOOSCOPE_STATE_DIR={path}  # {state_dir.read_origin(path)}" for path in running)
-        raise click.ClickException(f"Found several running Zooscope instances. Select one by setting:{choices}")
+        choices = "".join(
+            f"\n  export ZOOSCOPE_STATE_DIR={shlex.quote(str(path))}  # {state_dir.read_origin(path)}"
+            for path in running
+        )
+        raise click.ClickException(f"Found several running Zooscope instances. Select one with:{choices}")
     return running[0]
 
 

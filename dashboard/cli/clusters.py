@@ -58,8 +58,8 @@ def reject_variables_for_form(environ: Mapping[str, str], clusters: Sequence[Clu
     ignored = [name for name in names if name not in referenced and not name.startswith(shared)]
     if ignored := [name for name in ignored if environ.get(name, "").strip()]:
         raise ConfigError(
-            f"{', '.join(ignored)} would have no effect on the clusters of the Connect form. Set it in the form or in "
-            f"{file}, or add --zookeeper host:port."
+            f"{', '.join(ignored)} would have no effect on the clusters of the Connect form. Add --zookeeper "
+            f"host:port, or set it for a cluster in {file}, or in the form if it has such a field."
         )
 
 
