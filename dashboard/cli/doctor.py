@@ -22,7 +22,7 @@ from dashboard.configuration import get_file, read_config_file
 from dashboard.paths import get_home, get_selected_state_dir
 from zkbridge.common.clusters import Cluster, ConfigError, get_variable_name, select_cluster
 from zkbridge.doctor.addresses import add_silent_addresses
-from zkbridge.doctor.examination import Doctor
+from zkbridge.doctor.examination import Doctor, list_unchecked_applications
 from zkbridge.doctor.report import SCAN_FLAGS, format_text
 from zkbridge.launcher.readiness import read_topic
 from zkbridge.launcher.run_dir import find_web_dirs, is_in_use
@@ -30,6 +30,7 @@ from zkbridge.launcher.site import CONFIG_FILE
 from zkbridge.launcher.state_layout import get_web_dir
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.groups import Groups
 from zkbridge.protocol.problems import Health, ScanName
 from zkbridge.runtime.connection import ConnectionConfig
 
@@ -102,9 +103,14 @@ async def _read_running_bridge(sockets: Iterable[str]) -> Health | None:
     """Return the results of the first bridge that responds. It knows the history, such as lost data."""
     for socket in sockets:
         health = await read_topic(socket, "health", Health)
-        if health is not None and (security := await read_topic(socket, "security", Health)):
+        if (
+            health is not None
+            and (security := await read_topic(socket, "security", Health))
+            and (groups := await read_topic(socket, "groups", Groups))
+        ):
             print(f"These are the results of the running Zooscope ({socket}).", file=sys.stderr)
-            return health.with_security(security)
+            changing = [group for group in groups.groups.values() if group.state == "changing"]
+            return list_unchecked_applications(health.with_security(security), changing)
     return None
 
 

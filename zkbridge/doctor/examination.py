@@ -137,7 +137,7 @@ class Doctor:
         # If the ensemble is not at fault, nothing was checked, and a mere warning would let the command succeed.
         if connection_error is not None and health.status != "critical":
             raise to_final_error(connection_error)
-        return _skip_comparisons(_list_unchecked_applications(health, detector.groups()))
+        return _skip_comparisons(list_unchecked_applications(health, detector.groups()))
 
     async def _wait_for_tree(self) -> ErrorInfo | None:
         """Wait until the tree has been read, or else return why it cannot be. Raise if the settings are at fault."""
@@ -186,7 +186,7 @@ def _skip_comparisons(health: Health) -> Health:
     return replace(health, passed=passed, skipped=[*health.skipped, skipped])
 
 
-def _list_unchecked_applications(health: Health, groups: Iterable[Group]) -> Health:
+def list_unchecked_applications(health: Health, groups: Iterable[Group]) -> Health:
     """List the ``application`` check as skipped rather than passed, because znodes never prove that one works."""
     layouts = set()
     reasons = []

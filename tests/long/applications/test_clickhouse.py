@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterator
+from pathlib import Path
 from urllib.request import urlopen
 
 import pytest
@@ -17,6 +18,7 @@ from tests.long.applications.comparison import (
     wait_for_message,
 )
 from tests.long.applications.programs import Programs, find_program
+from tests.support.cli import Client, serving
 from tests.support.ensemble import RunningEnsemble
 from tests.support.polling import wait_for
 from tests.support.problems import assert_no_critical_notifications
@@ -215,6 +217,27 @@ async def test_routine_operations_and_remedies_are_not_critical(
         await asyncio.to_thread(clickhouse.start, "ch-1")
         await wait_for_message(page, PATH, r"Found 2 tables with 4 active replicas\.")
         await assert_no_critical_notifications(stack, receiver)
+
+
+def test_table_that_may_have_been_dropped_is_named_but_only_a_dead_server_is_notified(
+    ensemble: RunningEnsemble, receiver: Receiver, clickhouse: ClickHouse, tmp_path: Path
+) -> None:
+    def is_named_by_doctor() -> bool:
+        report = Client(tmp_path).json(f"doctor --zookeeper {ensemble.hosts}")
+        return any("01/hits" in skipped["reason"] for skipped in report["skipped"])
+
+    for name in ("ch-1", "ch-2"):
+        clickhouse.start(name)
+        # Debian's version drops a table at once. This leaves the znodes as a current one does for eight minutes.
+        clickhouse.query(name, "DETACH TABLE hits")
+    wait_for("doctor names the table on its own", is_named_by_doctor)
+    with serving(tmp_path, "--zookeeper", ensemble.hosts, ZOOSCOPE_WEBHOOK_URL=receiver.url):
+        wait_for("doctor names the table with the results of the running Zooscope", is_named_by_doctor)
+        clickhouse.kill("ch-2")
+        wait_for("the dead server is notified", lambda: receiver.find("application", "firing"), 120)
+        # The table has been inactive for longer, so an alert about it would have come first.
+        (alert,) = receiver.find("application", "firing")
+        assert (alert["severity"], "ch-2" in alert["message"], "ch-1" in alert["message"]) == ("warning", True, False)
 
 
 async def test_ddl_queue_lists_the_host_that_has_not_finished(stack: Stack, clickhouse: ClickHouse) -> None:
