@@ -23,7 +23,7 @@ REGRESSION_LIMITS: dict[str, float] = {
     "scrolling at 1,000 px/s, 1,000 changes/s, frame interval p95": 4.1,  # 2.98
     "scrolling at 4,000 px/s, 1,000 changes/s, frame interval p95": 5.1,  # 3.99
     # The mirror applies every transaction so that the history keeps its author, while the baseline only reads the tree.
-    "last write until the mirror is complete": 35,  # 28. 1.0.0rc6 skipped the backlog, and gave 1.4.
+    "last write until the mirror is complete": 22,  # 16.7
     "unthrottled walk": 2.1,  # 1.66
     "CPU with 50 rules": 1.3,  # 0.98
     "dry run, 300,000 znodes without a filter": 9.5,  # 7.3, measured alone. 1.0.0rc4 gave 4.6 there.
