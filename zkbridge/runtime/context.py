@@ -96,7 +96,7 @@ class Context:
     def get_tree_time(self, now_ms: Ms) -> Ms:
         """Return the time whose state the tree shows. It is in the past while transactions wait to be applied.
 
-        In watch mode, a changed znode is read anew, so it shows the present even if its event has waited.
+        In watch mode, a changed znode is read again, so it shows the present even if its event has waited.
         """
         if self.session.uses_transaction_stream and self.session.state == "catching-up":
             return min(now_ms, max(self.change_log.last_at or 0, self.session.since))

@@ -298,7 +298,7 @@ class GroupHistory:
 
     def _finish_batch(self, now_ms: Ms) -> None:
         # A transaction that has waited still shows the state at its arrival. After a watch event, the znode is read
-        # anew, so the states during the wait are lost.
+        # again, so the states during the wait are lost.
         state_at = self._get_change_time(now_ms) if self._context.session.uses_transaction_stream else now_ms
         self._changed_at = None
         if not self._context.session.is_serving:
