@@ -20,6 +20,9 @@ RUN_AXE_SCRIPT = """async ([selector, options]) => {
     undimmed.replaceSync(`.slot-diagram, .slot-timeline, .slot-tree .tree {
         opacity: 1 !important; filter: none !important; transition: none !important }`);
     document.adoptedStyleSheets.push(undimmed);
+    // A tooltip opens wherever the pointer happens to rest. Like a dialog, it floats above the landmarks.
+    const regionMatcher = 'dialog, [role=dialog], [role=alertdialog], svg, [role=tooltip]';
+    axe.configure({checks: [{id: 'region', options: {regionMatcher}}]});
     const {violations} = await axe.run(selector, {resultTypes: ['violations'], ...options});
     document.adoptedStyleSheets = document.adoptedStyleSheets.filter((sheet) => sheet !== undimmed);
     return violations
