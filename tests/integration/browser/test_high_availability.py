@@ -112,9 +112,10 @@ def try_task(page: Page, task: Callable[[], bool]) -> bool:
     page.tab.on("requestfailed", record_failure)
     try:
         return task()
-    except (AssertionError, PlaywrightError):
+    except (AssertionError, PlaywrightError) as error:
         if failed_downloads or page.find(f"dialog[open] .note{ERROR_TONES}").count():
             return False
+        error.add_note(f"Dialogs and toasts: {page.find('dialog[open], .toast').all_inner_texts()}")
         raise
     finally:
         page.tab.remove_listener("requestfailed", record_failure)
