@@ -187,6 +187,8 @@ def test_kafka_partitions_can_be_filtered_sorted_and_opened(page: Page, connect:
     page.find(".table-sort select").select_option("-partition")
     expect(rows.locator("th")).to_have_text(["1", "0"])
     assert page.tab.evaluate("document.documentElement.scrollWidth <= innerWidth")
+    rows.locator("[data-tooltip]").first.hover()
+    expect(page.find("zs-tooltip")).to_be_visible()
     assert find_accessibility_violations(page) == []
 
     # A Kafka topic's details are withheld once Zooscope has noticed that its znode is unreadable.
