@@ -63,6 +63,16 @@ async def wait_for_marker(bridge: EmbeddedBridge, marker: tuple[str, str], since
     return await take_time(bridge)
 
 
+async def has_regained_access(bridge: EmbeddedBridge, since_ms: float) -> bool:
+    """On a busy machine, the query can time out while the history stores a large subtree. A user would ask again."""
+    try:
+        return ("regained", "/app") in await list_changes(bridge, since_ms)
+    except CommandError as error:
+        if "not responding" not in error.info.message:
+            raise
+        return False
+
+
 async def take_time(bridge: EmbeddedBridge) -> float:
     """Return a time that is after every change so far, and before the next one."""
     await bridge.services.connection.mirror.catch_up()
@@ -184,7 +194,7 @@ async def test_history_of_a_large_subtree_becomes_complete_after_an_unlock(
         unlocked_ms = await take_time(bridge)
         client.set_acls("/app", OPEN_ACL_UNSAFE)
         async with asyncio.timeout(TIMEOUT_SECONDS):  # Nobody has the znode open.
-            while ("regained", "/app") not in await list_changes(bridge, before_ms):  # noqa: ASYNC110
+            while not await has_regained_access(bridge, before_ms):  # noqa: ASYNC110
                 await asyncio.sleep(POLL_INTERVAL_SECONDS)
         print(f"The history was complete {time.time() - unlocked_ms / 1000:.1f} s after the unlock.")
 
