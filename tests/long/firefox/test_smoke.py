@@ -18,7 +18,7 @@ from tests.support.polling import wait_for
 REPORT_POLICY_VIOLATIONS_SCRIPT = """() => addEventListener("securitypolicyviolation", (event) =>
     console.error(`Blocked by ${event.effectiveDirective}: ${event.blockedURI}`))"""
 
-PAGES = ("servers", "sessions", "health", "activity", "usage", "lab")
+PAGES = ("servers", "sessions", "health", "usage", "lab")
 
 
 @pytest.fixture
@@ -73,6 +73,8 @@ def test_pages_are_live_without_errors(demo: Demo, firefox: Firefox) -> None:
     for page in PAGES:
         firefox.find_element(By.CSS_SELECTOR, f"nav a[href*='/{page}']").click()
         wait_for_text(firefox, f"zs-{page}-page")
+    firefox.get(f"{demo.base_url}/activity")  # The demo has no link to this page.
+    wait_for_text(firefox, "zs-activity-page")
 
     # Messages arrive asynchronously. This one shows that the others have arrived, and that errors are reported at all.
     firefox.execute_script("console.error('end of test')")
