@@ -192,7 +192,10 @@ class Znode(Message, frozen=True):
     read_at: Ms | None = None
     """In on-demand mode, when this value was read."""
     problem: ErrorInfo | None = None
-    """In on-demand mode, why the value could not be read. Without ``read_at``, nothing is known about the znode."""
+    """Why the value could not be read, in on-demand mode or before the tree has been loaded.
+
+    Without ``read_at``, nothing is known about the znode.
+    """
 
 
 class Change(Message, frozen=True):

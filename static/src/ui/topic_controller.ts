@@ -109,7 +109,7 @@ export class ZnodeSubscription implements ReactiveController {
     return this.error ? null : this.topic.value;
   }
 
-  /** Why the znode could not be read on demand. */
+  /** Why the znode could not be read. */
   get error(): ErrorInfo | null {
     return getUnreadReason(this.topic.value);
   }

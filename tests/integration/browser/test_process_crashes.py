@@ -8,7 +8,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.integration.browser.demo import Demo
-from tests.integration.browser.page import Page
+from tests.integration.browser.page import Page, znode_url
 
 pytestmark = pytest.mark.skip_in_ha_deployment("another process takes over: test_high_availability.py")
 
@@ -57,3 +57,22 @@ def test_page_reports_web_process_crash_and_recovers(operator: Page, demo: Demo)
     operator.wait_until("the same node leads", lambda: operator.leader() == leader)
     operator.open("/znodes?znode=%2Flab%2Felection")
     expect(operator.find(".inspector .znode-name")).to_contain_text("election")
+
+
+@pytest.mark.thorough
+def test_review_of_an_edit_stays_open_while_the_bridge_restarts(operator: Page, demo: Demo) -> None:
+    """A new bridge answers before it has loaded the tree, and must not report the znode as deleted."""
+    operator.expected_errors |= {"503", "504"}
+    with demo.zookeeper() as client:
+        client.create("/edited")
+        operator.open(znode_url("/edited")).find(".inspector .znode-edit", "Edit").click()
+        dialog = operator.find("dialog[open]")
+        dialog.locator(".cm-content").fill("saved")
+        dialog.get_by_role("button", name="Review").click()
+        save = dialog.get_by_role("button", name="Save")
+        expect(save).to_be_visible()
+        with operator.expect_to_appear("#app:not([data-connection-state='LIVE'])"):
+            demo.process("bridge").kill()
+        operator.wait_until_live()
+        save.click()
+        operator.wait_until("the edit is saved", lambda: client.get("/edited")[0] == b"saved")

@@ -174,7 +174,11 @@ class ZnodesFeature:
         return self._versions.get(topic.parameters["path"])
 
     def _build_znode(self, topic: Topic, now_ms: Ms) -> Znode:
-        return build_znode(topic.parameters["path"], self._context.tree, self._detector, self._names.get_by_id)
+        path = topic.parameters["path"]
+        if not self._applications.is_loaded:
+            # Otherwise, a page that stays open during a restart would take its znode for deleted.
+            return Znode(path, exists=False, problem=ErrorInfo("no-tree", "Zooscope has not loaded the tree yet."))
+        return build_znode(path, self._context.tree, self._detector, self._names.get_by_id)
 
     def _build_changes(self, topic: Topic, now_ms: Ms) -> Changes:
         return build_changes(topic, self._context.change_log, self._context.tree, self.authors, self._get_author_name)

@@ -155,7 +155,7 @@ export class ZnodePane extends AppComponent {
     ${kind === "unknown" ? nothing : html`<p class="znode-kind">${glyph(kind, { sequential: znode.sequential })}${label}</p>`}`;
   }
 
-  /** In on-demand mode, says when the znode was read, and why it could not be read since. */
+  /** Says why the znode could not be read and, in on-demand mode, when it was last read. */
   private renderReadStatus(): unknown {
     const { read_at: readAt, problem: error = null } = this.topic.value ?? {};
     if (!readAt) return errorNote(error);
@@ -165,7 +165,7 @@ export class ZnodePane extends AppComponent {
 
   private renderPlaceholder(): unknown {
     const { value, error } = this.topic;
-    if (getUnreadReason(value)) return nothing;
+    if (getUnreadReason(value)) return isOnDemand(this.view) ? nothing : this.renderHistory();
     if (value && !value.exists) {
       return html`<p class="znode-message">There is no znode at this path.</p>
         ${this.renderHistory()}`;

@@ -10,6 +10,7 @@ from tests.support.simulated_cluster import SimulatedCluster
 from zkbridge.features.znodes.stat_descriptions import describe_stat
 from zkbridge.features.znodes.znode_topic import RedactionMarker
 from zkbridge.model.hidden import PathFilter
+from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import CONTAINER_OWNER, displayed_kind
 from zkbridge.model.znode import Znode as MirroredZnode
 from zkbridge.protocol.topics import format_topic, parse_topic
@@ -43,6 +44,15 @@ def test_summary_of_a_group_member_names_its_owner_and_position() -> None:
     assert znode_value(cluster, "/lab/election").summary == (
         "An election (course) with 4 candidates. Recognized by its znode names. The lowest sequence number leads."
     )
+
+
+def test_znode_is_unknown_rather_than_missing_until_the_tree_is_loaded() -> None:
+    cluster = SimulatedCluster(lab=False, live=False)
+    problem = znode_value(cluster, "/app").problem
+    assert problem is not None
+    assert problem.code == "no-tree"
+    cluster.inputs.session.send(SessionStatus("live", cluster.now, 1), cluster.now)
+    assert znode_value(cluster, "/app") == Znode("/app", exists=False)
 
 
 def test_summary_of_plain_znodes() -> None:
