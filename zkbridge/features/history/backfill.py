@@ -9,7 +9,7 @@ to it, or if the file of large values was lost.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Protocol
 
 import msgspec
@@ -31,6 +31,8 @@ class ValueSource(Protocol):
     def get_complete(self, path: str) -> Znode | None: ...
 
     async def fetch_complete(self, paths: Sequence[str]) -> Mapping[str, Znode | None]: ...
+
+    async def recheck(self, paths: Collection[str]) -> bool: ...
 
 
 def with_value(row: Row, znode: Znode | None, hidden: PathFilter) -> Row:
@@ -81,6 +83,21 @@ async def fetch_values(rows: Sequence[Row], tree: Tree, source: ValueSource, hid
                 continue
         remaining.append((path, row))
     if remaining:
-        znodes = await source.fetch_complete(list(dict.fromkeys(path for path, _ in remaining)))
+        znodes = await _fetch_znodes(list(dict.fromkeys(path for path, _ in remaining)), tree, source)
         finished += [with_value(row, znodes[path], hidden) for path, row in remaining if path in znodes]
     return finished
+
+
+async def _fetch_znodes(paths: Sequence[str], tree: Tree, source: ValueSource) -> Mapping[str, Znode | None]:
+    """Fetch znodes, and try once more if the mirror does not confirm a denial.
+
+    A value is recorded again when access returns, but only if the mirror has noticed the loss. For example, /app is
+    locked at zxid 10, this fetch is denied, and /app is unlocked at zxid 11, before the mirror reads it. Without a
+    second fetch, the history would lack the value of /app until its next write.
+    """
+    znodes = await source.fetch_complete(paths)
+    if denied := [path for path, znode in znodes.items() if znode is not None and znode.is_unreadable]:
+        await source.recheck(denied)
+        if unlocked := [path for path in denied if not tree.is_unreadable_at_or_above(path)]:
+            return {**znodes, **await source.fetch_complete(unlocked)}
+    return znodes

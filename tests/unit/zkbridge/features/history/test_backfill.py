@@ -5,7 +5,7 @@ The tests check which values are stored, and which reason is recorded for each v
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from pathlib import Path
 
 import msgspec
@@ -35,6 +35,9 @@ class FakeServer:
     async def fetch_complete(self, paths: Sequence[str]) -> dict[str, Znode | None]:
         self.fetched += paths
         return {path: self.znodes.get(path) for path in paths}
+
+    async def recheck(self, paths: Collection[str]) -> bool:
+        return True
 
     def reconcile(self, store: ChangeStore, unreadable: Sequence[str] = (), redacted: Sequence[str] = ()) -> None:
         previews = {
@@ -85,6 +88,21 @@ async def test_backfill_records_why_each_value_is_missing(tmp_path: Path) -> Non
         "deleted": "overwritten",
         "denied": "was-unreadable",
     }
+    store.close()
+
+
+async def test_value_is_stored_after_a_denial_too_brief_for_the_mirror_to_notice(tmp_path: Path) -> None:
+    class BrieflyLockedServer(FakeServer):
+        async def fetch_complete(self, paths: Sequence[str]) -> dict[str, Znode | None]:
+            is_locked = not self.fetched
+            znodes = await super().fetch_complete(paths)
+            return dict.fromkeys(znodes, Znode(is_unreadable=True)) if is_locked else znodes
+
+    server = BrieflyLockedServer({"/app": 2_000})
+    store = open_store(tmp_path)
+    server.reconcile(store)
+    await server.backfill(store)
+    assert [row.data for row in store.reader.read(ReadChanges("/app")).rows] == [server.znodes["/app"].data]
     store.close()
 
 
