@@ -175,6 +175,18 @@ async def test_subtree_is_unknown_between_the_markers(store: ChangeStore) -> Non
             assert (diff.pairs, diff.unknown) == ([], ["/vault"])
 
 
+async def test_descendants_are_unknown_from_the_marker_although_a_gap_delays_their_removal(store: ChangeStore) -> None:
+    rows = [
+        *CREATED,
+        row(4, "created", "/vault-2", b"sibling", readable=True),
+        row(10, "acl", "/vault", readable=False, access="lost", is_exact=False),
+        row(15, "deleted", "/vault/key", access="lost", is_exact=False),
+    ]
+    request = ReadPastSubtree("/", hex(12), include_restricted=True)
+    page = await History(store, rows, UNREADABLE).commands.subtree(request)
+    assert {entry.path for entry in page.entries if entry.missing_reason == "was-unreadable"} == set(OLD_VALUES)
+
+
 async def test_diff_across_the_markers_has_only_what_changed(store: ChangeStore) -> None:
     diff = await History(store, UNLOCKED, Znode(czxid=2)).commands.differences(ReadDiff("/", NOW + 5, NOW + 30))
     assert [(pair.path, pair.before and pair.before.data, pair.after and pair.after.data) for pair in diff.pairs] == [
