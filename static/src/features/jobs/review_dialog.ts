@@ -154,7 +154,7 @@ export class ReviewDialog extends Dialog {
 
   /** The latest finished dry run. It stays on display while the next one is running. */
   private get dryRun(): Job | null {
-    const job = this.parent.exists === false ? null : this.attempt.value?.job;
+    const job = this.parent.exists === false || this.parent.error ? null : this.attempt.value?.job;
     return job?.state === "done" ? job : null;
   }
 
@@ -220,6 +220,7 @@ export class ReviewDialog extends Dialog {
   }
 
   private renderWithoutPlan(): unknown {
+    if (this.parent.error) return errorNote(this.parent.error);
     if (this.parent.exists === false) return this.renderMissingParent();
     if (this.isLoading) return this.renderProgress();
     const { job, error } = this.attempt.value!;

@@ -3,7 +3,7 @@
 import { escapeInvisible } from "../../format/names";
 import { ancestorsOf, getPathError, nameOf, parentOf, ROOT } from "../../format/paths";
 import { getUnreadReason } from "../../live/on_demand";
-import type { Children } from "../../live/protocol";
+import type { Children, Znode } from "../../live/protocol";
 import type { TopicSource } from "../../live/store";
 import { CHILD_ROWS, childrenTopic, type TopicKey, type TopicValue, znodeTopic } from "../../live/topics";
 import { Observable } from "../../ui/observable";
@@ -96,7 +96,7 @@ export class PathFinder extends Observable {
     if (signal.aborted) return false;
     if (!znode) return this.fail("No response. Check the connection status at the top of the page.");
     const unreadReason = getUnreadReason(znode);
-    if (unreadReason) return this.fail(unreadReason.message);
+    if (unreadReason) return this.failUntil(path, signal, unreadReason.message, (next) => !getUnreadReason(next));
     if (!znode.exists) return this.reportMissing(path, signal);
     this.clearFiltersThatHide(path);
     await this.expandTo(path, signal);
@@ -140,14 +140,19 @@ export class PathFinder extends Observable {
     return false;
   }
 
+  /** Shows an error, and clears it when the znode satisfies `until`. */
+  private failUntil(path: string, signal: AbortSignal, message: string, until: (znode: Znode) => boolean): false {
+    const change = this.waiter.waitFor(znodeTopic(path), signal, { until, timeoutMs: null });
+    void change.then((znode) => znode && !signal.aborted && this.setMessage(""));
+    return this.fail(message);
+  }
+
   private async reportMissing(path: string, signal: AbortSignal): Promise<false> {
     const ancestor = await this.findNearestAncestor(path, signal);
     if (signal.aborted) return false;
-    // Clear the error if the znode is created later.
-    const creation = this.waiter.waitFor(znodeTopic(path), signal, { until: ({ exists }) => exists, timeoutMs: null });
-    void creation.then((znode) => znode && !signal.aborted && this.setMessage(""));
     const name = escapeInvisible(path.trimEnd()) + (path.endsWith(" ") ? " (with a trailing space)" : "");
-    return this.fail(`${name} does not exist. Its nearest ancestor is ${escapeInvisible(ancestor)}.`);
+    const message = `${name} does not exist. Its nearest ancestor is ${escapeInvisible(ancestor)}.`;
+    return this.failUntil(path, signal, message, ({ exists }) => exists);
   }
 
   private async findNearestAncestor(path: string, signal: AbortSignal): Promise<string> {

@@ -59,6 +59,18 @@ it("restores a deleted znode once its parent exists, and the user has chosen wha
   expect(requests.every((request) => request.dry_run)).toBe(true);
 });
 
+it("withdraws the plan while a restarted bridge has not loaded the tree", async () => {
+  const { page } = await openRestoreDialog();
+  page.fakeTree.create("/app");
+  await chooseInherit(page);
+  await waitFor(() => expect(page.text(".dialog")).toContain("Restore 3 znodes"));
+  const problem = { code: "no-tree", message: "Not loaded." };
+  page.fakeTree.getOtherTopic = (name) => (name === "znode" ? { path: "/app", exists: false, problem } : null);
+  page.fakeTree.create("/app/other"); // Publishes the parent again.
+  await waitFor(() => expect(page.text(".dialog")).toContain(problem.message));
+  expect(page.find<HTMLButtonElement>('[type="submit"]').disabled).toBe(true);
+});
+
 it("previews the same deletion again after a conflict", async () => {
   const deletion = change(9, { kind: "deleted" });
   const { page, requests } = await openRestoreDialog(deletion);

@@ -52,6 +52,17 @@ test("explains an invalid or missing path", async () => {
   expect(getStatusMessage(), "the message must disappear once the znode exists").toBe("");
 });
 
+test("says that the tree is not loaded, until it is", async () => {
+  const problem = { code: "no-tree", message: "Not loaded." };
+  page.tree.getOtherTopic = (name) => (name === "znode" ? { path: "/late", exists: false, problem } : null);
+  await page.render();
+  expect(await goToPath("/late")).toBe(problem.message);
+  page.tree.getOtherTopic = () => null;
+  page.tree.create("/late");
+  await page.advance(800);
+  expect(getStatusMessage()).toBe("");
+});
+
 test("looks up paths verbatim, including trailing spaces and long names", async () => {
   const longPath = `/${"x".repeat(5_000)}`;
   page.tree.add("/app");
