@@ -60,7 +60,7 @@ it("restores a deleted znode once its parent exists, and the user has chosen wha
 });
 
 it("withdraws the plan while a restarted bridge has not loaded the tree", async () => {
-  const { page } = await openRestoreDialog();
+  const { page, requests } = await openRestoreDialog();
   page.fakeTree.create("/app");
   await chooseInherit(page);
   await waitFor(() => expect(page.text(".dialog")).toContain("Restore 3 znodes"));
@@ -68,7 +68,8 @@ it("withdraws the plan while a restarted bridge has not loaded the tree", async 
   page.fakeTree.getOtherTopic = (name) => (name === "znode" ? { path: "/app", exists: false, problem } : null);
   page.fakeTree.create("/app/other"); // Publishes the parent again.
   await waitFor(() => expect(page.text(".dialog")).toContain(problem.message));
-  expect(page.find<HTMLButtonElement>('[type="submit"]').disabled).toBe(true);
+  await page.click("Loading…");
+  expect(requests.filter((request) => !request.dry_run)).toEqual([]);
 });
 
 it("previews the same deletion again after a conflict", async () => {
