@@ -18,6 +18,7 @@ from tests.support.trees import create_znodes, generate_wide_parent
 from zkbridge.common.clusters import Cluster
 from zkbridge.doctor.examination import Doctor
 from zkbridge.mirror import policy
+from zkbridge.mirror.mirror import Mirror
 from zkbridge.model import long_lists
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.hidden import PathFilter
@@ -118,8 +119,10 @@ async def test_parent_that_becomes_readable_does_not_count_as_empty(
 
 @pytest.mark.parametrize("size_bytes", [10, 10_000])
 async def test_check_does_not_trust_a_count_that_unreadable_children_have_outdated(
-    ensemble: RunningEnsemble, listed: list[str], size_bytes: int
+    ensemble: RunningEnsemble, listed: list[str], size_bytes: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    # A periodic step could read the count just before the transaction, and would then be right to list the parent.
+    monkeypatch.setattr(Mirror, "run_self_check_step", lambda self: None)
     with ensemble.client() as zk:
         zk.create("/private", bytes(size_bytes))
         async with running_bridge(ensemble.hosts, mirror_max_children=LIMIT) as bridge:
@@ -130,6 +133,7 @@ async def test_check_does_not_trust_a_count_that_unreadable_children_have_outdat
                 transaction.create(f"/private/{number}", acl=BOB_ONLY_ACL)
             listed.clear()
             transaction.commit()
+            await mirror.catch_up()  # The mirror's server may not have applied the transaction yet.
             await mirror.check_requested(["/private"])
             assert "/private" not in listed
 
@@ -156,6 +160,7 @@ async def test_comparison_of_replicas_skips_the_parent_and_does_not_pass(
     shrink(zk, 1)
     async with running_bridge(ensemble.hosts, mirror_max_children=LIMIT) as bridge:
         create_znodes(zk, ((f"/wide/new-{number}", b"") for number in range(LIMIT)))
+        await bridge.services.connection.mirror.catch_up("/wide")
         await bridge.services.connection.poll_servers()
         listed.clear()
         await bridge.call("health.scan", scan="replicas")
