@@ -65,7 +65,7 @@ async def fetch_values(rows: Sequence[Row], tree: Tree, source: ValueSource, hid
     """Return the rows with their values filled in. If a value cannot be recovered, its row records the reason.
 
     Raises:
-        ZooKeeperError: The connection was lost. If some values had arrived by then, their rows are returned instead.
+        ZooKeeperError: The connection was lost. If it is lost in the middle of a fetch, the finished rows are returned.
     """
     finished: list[Row] = []
     remaining: list[tuple[str, Row]] = []
@@ -95,9 +95,11 @@ async def _fetch_znodes(paths: Sequence[str], tree: Tree, source: ValueSource) -
     locked at zxid 10, this fetch is denied, and /app is unlocked at zxid 11, before the mirror reads it. Without a
     second fetch, the history would lack the value of /app until its next write.
     """
-    znodes = await source.fetch_complete(paths)
+    znodes = dict(await source.fetch_complete(paths))
     if denied := [path for path, znode in znodes.items() if znode is not None and znode.is_unreadable]:
         await source.recheck(denied)
         if unlocked := [path for path in denied if not tree.is_unreadable_at_or_above(path)]:
-            return {**znodes, **await source.fetch_complete(unlocked)}
+            for path in unlocked:  # If the connection is lost before its reply, the value must stay pending.
+                del znodes[path]
+            znodes.update(await source.fetch_complete(unlocked))
     return znodes

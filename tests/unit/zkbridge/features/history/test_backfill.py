@@ -9,6 +9,7 @@ from collections.abc import Collection, Sequence
 from pathlib import Path
 
 import msgspec
+import pytest
 
 from tests.unit.zkbridge.features.history.support import NOW, open_store
 from zkbridge.features.history.backfill import BASELINE_RATIO, fetch_values
@@ -91,14 +92,19 @@ async def test_backfill_records_why_each_value_is_missing(tmp_path: Path) -> Non
     store.close()
 
 
-async def test_value_is_stored_after_a_denial_too_brief_for_the_mirror_to_notice(tmp_path: Path) -> None:
+@pytest.mark.parametrize("is_retry_interrupted", [False, True])
+async def test_value_is_stored_after_a_denial_too_brief_for_the_mirror_to_notice(
+    tmp_path: Path, is_retry_interrupted: bool
+) -> None:
+    replies: list[dict[str, Znode | None]] = [dict.fromkeys(["/app", "/gone"], Znode(is_unreadable=True))]
+    if is_retry_interrupted:
+        replies.append({"/gone": None})
+
     class BrieflyLockedServer(FakeServer):
         async def fetch_complete(self, paths: Sequence[str]) -> dict[str, Znode | None]:
-            is_locked = not self.fetched
-            znodes = await super().fetch_complete(paths)
-            return dict.fromkeys(znodes, Znode(is_unreadable=True)) if is_locked else znodes
+            return replies.pop(0) if replies else await super().fetch_complete(paths)
 
-    server = BrieflyLockedServer({"/app": 2_000})
+    server = BrieflyLockedServer({"/app": 2_000, "/gone": 2_000})
     store = open_store(tmp_path)
     server.reconcile(store)
     await server.backfill(store)
