@@ -176,7 +176,7 @@ class Members(ThresholdKind):
         RuleField("path", "Group path", "text", "For example, /registry/web."),
         RuleField("below", "Minimum members", "number"),
     )
-    condition = "{path} has fewer than {threshold} members"
+    condition = "the member count of {path} is below {threshold}"
     impact = "The application has less capacity or redundancy than it needs."
     remedy = "Check the processes that left the group, and why their sessions ended."
     missing_data = "Zooscope cannot list the members of the group."

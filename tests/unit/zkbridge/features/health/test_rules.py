@@ -81,6 +81,13 @@ def test_members_rule_is_not_resolved_while_disconnected() -> None:
     assert [problem.unconfirmed_since is not None for problem in cluster.rule_problems] == [True]
 
 
+def test_members_rule_with_a_minimum_of_one_is_described_without_a_plural() -> None:
+    cluster = MonitoredCluster(Rule("members", for_seconds=0, path="/workers", below=1))
+    cluster.advance(6_000)
+    (problem,) = cluster.rule_problems
+    assert "1 members" not in str(problem.evidence)
+
+
 @pytest.mark.parametrize("path", ["/app", "/app/workers"])
 def test_members_rule_is_skipped_for_an_unreadable_group(path: str) -> None:
     cluster = MonitoredCluster(Rule("members", for_seconds=0, path=path, below=3))

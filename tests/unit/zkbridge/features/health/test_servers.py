@@ -262,6 +262,7 @@ def test_fault_tolerance_and_even_voters_checks_depend_on_ensemble_size(size: in
     servers = SimulatedServers(size)
     servers.run()
     assert (servers.outcome("fault-tolerance"), servers.outcome("even-voters")) == (tolerance, voters)
+    assert "1 voters" not in servers.find("even-voters").message
 
 
 def test_stopped_ensemble_is_one_incident(servers: SimulatedServers) -> None:
