@@ -65,7 +65,8 @@ async def fetch_values(rows: Sequence[Row], tree: Tree, source: ValueSource, hid
     """Return the rows with their values filled in. If a value cannot be recovered, its row records the reason.
 
     Raises:
-        ZooKeeperError: The connection was lost. If it is lost in the middle of a fetch, the finished rows are returned.
+        ZooKeeperError: The connection was lost before a fetch began. A loss during a fetch raises nothing: the rows
+            that were finished by then are returned.
     """
     finished: list[Row] = []
     remaining: list[tuple[str, Row]] = []
