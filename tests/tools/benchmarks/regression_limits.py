@@ -1,7 +1,7 @@
 """Where ``make bench`` fails, for the metrics that miss their target or barely meet it.
 
 Each limit has the unit of its target. It is about 1.3 times the figure in its comment, the highest result that
-``make bench`` has printed for it on two cores.
+``make bench`` had printed for it on two cores when the limit was set.
 """
 
 REGRESSION_LIMITS: dict[str, float] = {
