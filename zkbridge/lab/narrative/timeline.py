@@ -60,6 +60,8 @@ class SpanTracker:
         # all spans for each event would be too slow.
         self._open: dict[tuple[str, SpanKind], dict[str, Span]] = {}
         self._leader_lanes: dict[Path, str] = {}
+        # For each open "alive" span, the znode with which the member last joined, indexed by (lane, group).
+        self._newest_znodes: dict[tuple[str, Path], Path] = {}
         # Each closed span with its scope, oldest first.
         self.closed = deque[tuple[str, Span]]()
         # Spans that closed before this time may have been evicted.
@@ -71,6 +73,7 @@ class SpanTracker:
         copied = SpanTracker()
         copied._open = {key: dict(spans) for key, spans in self._open.items()}
         copied._leader_lanes = dict(self._leader_lanes)
+        copied._newest_znodes = dict(self._newest_znodes)
         copied.closed = self.closed.copy()
         copied.complete_since = self.complete_since
         copied._left_at = dict(self._left_at)
@@ -123,8 +126,12 @@ class SpanTracker:
             # may still be open.
             self._end(event, subject, "unresponsive")
             self._begin(event, subject, "alive", group)
+            self._newest_znodes[subject, group] = event.path
         elif isinstance(event, ev.EphemeralDeleted):
-            self._end(event, subject, "alive", "leading", scope=group)
+            self._end(event, subject, "leading", scope=group)
+            # A node can rejoin with a new session before its old one expires. It then outlives its old znode.
+            if self._newest_znodes.get((subject, group), event.path) == event.path:
+                self._end(event, subject, "alive", scope=group)
         elif isinstance(event, (ev.LeaderElected, ev.LeaderLost, ev.GroupRemoved)):
             leader = subject if isinstance(event, ev.LeaderElected) else ""
             previous_leader = self._leader_lanes.get(group, leader)
@@ -146,6 +153,8 @@ class SpanTracker:
                 span = spans.pop(span_scope)
                 if kind == "leading":
                     self._leader_lanes.pop(span_scope, None)
+                elif kind == "alive":
+                    self._newest_znodes.pop((lane, span_scope), None)
                 self.closed.append((span_scope, msgspec.structs.replace(span, end=max(event.at, span.start))))
                 if len(self.closed) > MAX_CLOSED_SPANS:
                     _, evicted = self.closed.popleft()

@@ -94,6 +94,22 @@ def test_replayed_exit_leaves_no_open_span_after_the_node_has_rejoined() -> None
     assert {span.kind for span in cluster.timeline.spans.values() if span.end is None} == {"alive"}
 
 
+def test_node_that_rejoins_before_its_old_session_expires_stays_alive() -> None:
+    def list_open_kinds() -> list[str]:
+        return [span.kind for span in cluster.timeline.spans.values() if span.lane == "atlas" and span.end is None]
+
+    cluster = SimulatedCluster().start_nodes(2)
+    old_znode = cluster.candidates["atlas"]
+    cluster.connect("atlas", is_new_session=True)
+    new_znode = cluster.join("atlas", candidate_only=True)
+    cluster.advance(4_000)
+    cluster.delete(old_znode)
+    assert list_open_kinds() == ["alive"]
+    cluster.advance(1_000)
+    cluster.delete(new_znode)
+    assert list_open_kinds() == []
+
+
 def test_unresponsive_span_ends_when_the_session_is_known_to_have_expired() -> None:
     cluster = SimulatedCluster().start_nodes(3)
     kill(cluster, "atlas")
