@@ -417,6 +417,7 @@ async def copy(request: ApiRequest, body: CopyRequest) -> JobResponse:
         # The job's own client is connected to the destination cluster.
         source_client = context.client if destination is None else BridgeClient(actions.get_hub(request))
         source_client.list_all = context.client.list_all
+        source_client.wait_before_retry = context.wait_before_retry
         source_class = LiveSource if destination is None else ExportableSource
         return Transfer(
             context,

@@ -55,6 +55,10 @@ _REJECTED_CODES = frozenset({"not-live", "no-quorum"})
 _TRANSIENT_CODES = _REJECTED_CODES | {"bridge-unavailable"}
 
 
+async def _sleep_before_retry() -> None:
+    await asyncio.sleep(READ_RETRY_DELAY_SECONDS)
+
+
 class BridgeClient:
     """Read and modify subtrees through the bridge on behalf of one user.
 
@@ -68,6 +72,7 @@ class BridgeClient:
         is_on_demand: Whether the latest page was read in on-demand mode.
         list_all: Whether the user has consented to lists of more than 100,000 children.
         has_written: Whether a write has been applied, or may have been.
+        wait_before_retry: Waits between two attempts of a read. A job sets it to `JobContext.wait_before_retry`.
     """
 
     def __init__(self, hub: AuthorizedHub, *, list_all: bool = False) -> None:
@@ -76,6 +81,7 @@ class BridgeClient:
         self.stale_since: float | None = None
         self.is_on_demand = False
         self.has_written = False
+        self.wait_before_retry: Callable[[], Awaitable[None]] = _sleep_before_retry
         self._hub = hub
 
     @property
@@ -329,7 +335,7 @@ class BridgeClient:
             except CallError as error:
                 if error.info.code not in retried_codes or asyncio.get_running_loop().time() > deadline:
                     raise
-            await asyncio.sleep(READ_RETRY_DELAY_SECONDS)
+            await self.wait_before_retry()
 
 
 def _advance_readable_branch(branch: list[str], page: SubtreePage) -> list[str]:
@@ -390,6 +396,7 @@ class JobContext:
         request: For a dry run, what to save as `dashboard.jobs.operation.PlanSummary.request`.
         partial_report: What to report if the job stops early.
         temporary_acl_paths: The znodes that may have a temporary ACL entry at this moment.
+        waiting_read_count: How many reads are waiting to be retried because a cluster is unavailable.
     """
 
     def __init__(self, client: BridgeClient, plan_storage: PlanStorage) -> None:
@@ -404,6 +411,8 @@ class JobContext:
         self.message = ""
         self.canceling = False
         self.access_error: CallError | None = None
+        self.waiting_read_count = 0
+        client.wait_before_retry = self.wait_before_retry
 
     def raise_if_canceled(self) -> None:
         """Raise `JobCanceledError` if cancellation was requested, or ``access_error``. Call this before each batch."""
@@ -411,6 +420,19 @@ class JobContext:
             raise self.access_error
         if self.canceling:
             raise JobCanceledError
+
+    async def wait_before_retry(self) -> None:
+        """Wait between two attempts of a read, or raise like `raise_if_canceled` if the job has written nothing.
+
+        After a write, the read may be part of the cleanup, which a cancellation must not interrupt.
+        """
+        if not self.client.has_written:
+            self.raise_if_canceled()
+        self.waiting_read_count += 1
+        try:
+            await _sleep_before_retry()
+        finally:
+            self.waiting_read_count -= 1
 
 
 MAX_LISTED_DIFFERENCES = 1_000

@@ -46,6 +46,8 @@ job_slots = WorkQueue(MAX_RUNNING_JOBS, MAX_QUEUED_JOBS)
 
 QUEUE_FULL = ErrorInfo("too-many", "The job queue is full. Nothing was changed.", "Try again when a job has finished.")
 
+WAITING_FOR_CLUSTER = "Waiting for the cluster to become available"
+
 MAX_NAMED_TEMPORARY_ACLS = 10
 
 # Many error messages say that nothing was changed. That is true of the request that failed, but not of a job whose
@@ -212,7 +214,8 @@ async def _report_progress(job: Job, context: JobContext, slot: Ticket) -> None:
     saved_at = 0.0
     loop = asyncio.get_running_loop()
     while True:
-        progress = (context.done, context.total, shorten(context.message))
+        message = WAITING_FOR_CLUSTER if context.waiting_read_count else shorten(context.message)
+        progress = (context.done, context.total, message)
         try:
             if progress != saved_progress or loop.time() - saved_at >= HEARTBEAT_INTERVAL_SECONDS:
                 saved_progress = progress

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import asyncio
 import base64
 import json
+import math
 import re
 from typing import Any
 
@@ -20,11 +22,14 @@ from dashboard.core.acl import MASK
 from dashboard.core.clusters import bindings
 from dashboard.jobs import runner, store
 from dashboard.jobs.models import Job
+from dashboard.live.bridge_connection import CallError
 from tests.support.results import nonzero_counts
+from tests.support.timeouts import TIMEOUT_SECONDS
 from tests.unit.dashboard.api.job_requests import apply_job, run_job, wait_for_job
 from tests.unit.dashboard.jobs.fake_tree import FakeTree
 from tests.unit.dashboard.support import DEFAULT_CLUSTER, SignedInUser, problem
 from zkbridge.common.clusters import Cluster
+from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import AclEntry
 from zkbridge.protocol.frames import Binding
 
@@ -80,6 +85,25 @@ async def test_copy_is_audited_on_both_clusters(
         ("there", "/a", "ok"),
     ]
     assert entries[1].parameters["from"] == DEFAULT_CLUSTER
+
+
+@pytest.mark.parametrize("unavailable", ["source", "destination"])
+async def test_job_that_waits_for_a_cluster_says_so_and_can_be_canceled(
+    operator: SignedInUser, hub: FakeTree, destination_hub: FakeTree, monkeypatch: pytest.MonkeyPatch, unavailable: str
+) -> None:
+    async def reject(*_: Any) -> None:
+        raise CallError(ErrorInfo("no-quorum", "The ensemble has no quorum."))
+
+    monkeypatch.setattr("dashboard.jobs.context.READ_RETRY_TIMEOUT_SECONDS", math.inf)
+    monkeypatch.setattr(hub if unavailable == "source" else destination_hub, "respond", reject)
+    job_id = (await operator.post("/api/jobs/copy", {**COPY, "dry_run": True})).json()["job"]["id"]
+    async with asyncio.timeout(TIMEOUT_SECONDS):
+        while True:
+            if (await Job.objects.aget(pk=job_id)).message == runner.WAITING_FOR_CLUSTER:
+                break
+            await asyncio.sleep(0.01)
+    await operator.post(f"/api/jobs/{job_id}/cancel")
+    assert (await wait_for_job(operator, job_id))["state"] == "canceled"
 
 
 async def test_each_cluster_checks_its_own_permissions(

@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
-from dashboard.jobs.context import BridgeClient
+from dashboard.jobs.context import BridgeClient, JobCanceledError
 from dashboard.jobs.delete import Deletion
 from dashboard.live.bridge_connection import CallError
 from tests.unit.dashboard.jobs.fake_tree import FakeTree
-from tests.unit.dashboard.jobs.support import SMALL_TREE, PlannedJob
+from tests.unit.dashboard.jobs.support import SMALL_TREE, PlannedJob, make_context
 from zkbridge.protocol.base import ErrorInfo
 
 
@@ -30,6 +30,17 @@ async def test_reads_are_retried_after_transient_errors(monkeypatch: pytest.Monk
 
     tree.respond = flaky_call  # type: ignore[method-assign]
     assert (await PlannedJob(tree, Deletion, "/a").run()).state == "done"
+
+
+async def test_canceled_job_that_has_written_still_waits_for_its_reads(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("dashboard.jobs.context.READ_RETRY_DELAY_SECONDS", 0.0)
+    context = make_context(FakeTree(*SMALL_TREE))
+    context.canceling = True
+    with pytest.raises(JobCanceledError):
+        await context.client.wait_before_retry()
+    context.client.has_written = True
+    await context.client.wait_before_retry()
+    assert context.waiting_read_count == 0
 
 
 async def test_next_page_is_requested_before_the_caller_gets_the_current_one() -> None:
