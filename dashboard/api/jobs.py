@@ -689,7 +689,9 @@ async def diff(request: ApiRequest, body: DiffRequest) -> JobResponse:
         # Two clusters are compared only while both are available, because a report has room for only one outage.
         context.client.allows_stale = other is None
         left = ExportableSource(context.client, body.left)
-        right = ExportableSource(context.client if other is None else other.connect(body.list_all), body.right)
+        right_client = context.client if other is None else other.connect(body.list_all)
+        right_client.wait_before_retry = context.wait_before_retry
+        right = ExportableSource(right_client, body.right)
         return SubtreeDiff(context, left, right)
 
     return await start_job(

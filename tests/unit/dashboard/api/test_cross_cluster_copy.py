@@ -87,16 +87,25 @@ async def test_copy_is_audited_on_both_clusters(
     assert entries[1].parameters["from"] == DEFAULT_CLUSTER
 
 
-@pytest.mark.parametrize("unavailable", ["source", "destination"])
+@pytest.mark.parametrize("unavailable", ["hub", "destination_hub"])
+@pytest.mark.parametrize(
+    ("kind", "body"),
+    [("copy", {**COPY, "dry_run": True}), ("diff", {"left": "/a", "right": "/x", "cluster": "there"})],
+)
 async def test_job_that_waits_for_a_cluster_says_so_and_can_be_canceled(
-    operator: SignedInUser, hub: FakeTree, destination_hub: FakeTree, monkeypatch: pytest.MonkeyPatch, unavailable: str
+    operator: SignedInUser,
+    request: pytest.FixtureRequest,
+    monkeypatch: pytest.MonkeyPatch,
+    unavailable: str,
+    kind: str,
+    body: dict[str, Any],
 ) -> None:
     async def reject(*_: Any) -> None:
         raise CallError(ErrorInfo("no-quorum", "The ensemble has no quorum."))
 
     monkeypatch.setattr("dashboard.jobs.context.READ_RETRY_TIMEOUT_SECONDS", math.inf)
-    monkeypatch.setattr(hub if unavailable == "source" else destination_hub, "respond", reject)
-    job_id = (await operator.post("/api/jobs/copy", {**COPY, "dry_run": True})).json()["job"]["id"]
+    monkeypatch.setattr(request.getfixturevalue(unavailable), "respond", reject)
+    job_id = (await operator.post(f"/api/jobs/{kind}", body)).json()["job"]["id"]
     async with asyncio.timeout(TIMEOUT_SECONDS):
         while True:
             if (await Job.objects.aget(pk=job_id)).message == runner.WAITING_FOR_CLUSTER:
