@@ -14,7 +14,7 @@ from tests.integration.browser.page import Page, znode_url
 from tests.support.busy_clients import BusyClients
 from tests.support.busy_workload import BusyWorkload
 from tests.support.cli import serving
-from tests.support.ensemble import RunningEnsemble
+from tests.support.ensemble import RunningEnsemble, connected
 from tests.support.receiver import Receiver
 
 LAPTOP: ViewportSize = {"width": 1366, "height": 768}
@@ -131,7 +131,9 @@ def test_write_and_failover_are_shown_notified_and_found(
     pages: list[Page], servers: RunningEnsemble, receiver: Receiver
 ) -> None:
     admin, viewer = pages
-    with servers.client() as atlas, servers.client() as boreas, servers.client() as other:
+    # With only one server, a leader that reconnects at once can take its session back before Zooscope has closed it.
+    leader = connected(servers.hosts, connection_retry={"delay": 10, "max_tries": -1})
+    with leader as atlas, servers.client() as boreas, servers.client() as other:
         join(atlas, "atlas")
         join(boreas, "boreas")
         other.create(VALUE_PATH, VALUE, makepath=True)
