@@ -65,7 +65,7 @@ async def fetch_values(rows: Sequence[Row], tree: Tree, source: ValueSource, hid
     """Return the rows with their values filled in. If a value cannot be recovered, its row records the reason.
 
     Raises:
-        ZooKeeperError: The connection was lost before a fetch began. A loss during a fetch raises nothing: the rows
+        ZooKeeperError: The connection was lost before a fetch had any result. If it is lost later in a fetch, the rows
             that were finished by then are returned.
     """
     finished: list[Row] = []
