@@ -417,7 +417,7 @@ async def copy(request: ApiRequest, body: CopyRequest) -> JobResponse:
         # The job's own client is connected to the destination cluster.
         source_client = context.client if destination is None else BridgeClient(actions.get_hub(request))
         source_client.list_all = context.client.list_all
-        source_client.wait_before_retry = context.wait_before_retry
+        source_client.job = context
         source_class = LiveSource if destination is None else ExportableSource
         return Transfer(
             context,
@@ -690,7 +690,7 @@ async def diff(request: ApiRequest, body: DiffRequest) -> JobResponse:
         context.client.allows_stale = other is None
         left = ExportableSource(context.client, body.left)
         right_client = context.client if other is None else other.connect(body.list_all)
-        right_client.wait_before_retry = context.wait_before_retry
+        right_client.job = context
         right = ExportableSource(right_client, body.right)
         return SubtreeDiff(context, left, right)
 

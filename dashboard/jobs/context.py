@@ -55,10 +55,6 @@ _REJECTED_CODES = frozenset({"not-live", "no-quorum"})
 _TRANSIENT_CODES = _REJECTED_CODES | {"bridge-unavailable"}
 
 
-async def _sleep_before_retry() -> None:
-    await asyncio.sleep(READ_RETRY_DELAY_SECONDS)
-
-
 class BridgeClient:
     """Read and modify subtrees through the bridge on behalf of one user.
 
@@ -72,7 +68,7 @@ class BridgeClient:
         is_on_demand: Whether the latest page was read in on-demand mode.
         list_all: Whether the user has consented to lists of more than 100,000 children.
         has_written: Whether a write has been applied, or may have been.
-        wait_before_retry: Waits between two attempts of a read. A job sets it to `JobContext.wait_before_retry`.
+        job: The job that uses this client, if any. It shows that a read is being retried, and can cancel the read.
     """
 
     def __init__(self, hub: AuthorizedHub, *, list_all: bool = False) -> None:
@@ -81,7 +77,7 @@ class BridgeClient:
         self.stale_since: float | None = None
         self.is_on_demand = False
         self.has_written = False
-        self.wait_before_retry: Callable[[], Awaitable[None]] = _sleep_before_retry
+        self.job: JobContext | None = None
         self._hub = hub
 
     @property
@@ -335,7 +331,10 @@ class BridgeClient:
             except CallError as error:
                 if error.info.code not in retried_codes or asyncio.get_running_loop().time() > deadline:
                     raise
-            await self.wait_before_retry()
+            if self.job is None:
+                await asyncio.sleep(READ_RETRY_DELAY_SECONDS)
+            else:
+                await self.job.wait_before_retry()
 
 
 def _advance_readable_branch(branch: list[str], page: SubtreePage) -> list[str]:
@@ -412,7 +411,7 @@ class JobContext:
         self.canceling = False
         self.access_error: CallError | None = None
         self.waiting_read_count = 0
-        client.wait_before_retry = self.wait_before_retry
+        client.job = self
 
     def raise_if_canceled(self) -> None:
         """Raise `JobCanceledError` if cancellation was requested, or ``access_error``. Call this before each batch."""
@@ -430,7 +429,7 @@ class JobContext:
             self.raise_if_canceled()
         self.waiting_read_count += 1
         try:
-            await _sleep_before_retry()
+            await asyncio.sleep(READ_RETRY_DELAY_SECONDS)
         finally:
             self.waiting_read_count -= 1
 

@@ -37,9 +37,9 @@ async def test_canceled_job_that_has_written_still_waits_for_its_reads(monkeypat
     context = make_context(FakeTree(*SMALL_TREE))
     context.canceling = True
     with pytest.raises(JobCanceledError):
-        await context.client.wait_before_retry()
+        await context.wait_before_retry()
     context.client.has_written = True
-    await context.client.wait_before_retry()
+    await context.wait_before_retry()
     assert context.waiting_read_count == 0
 
 
