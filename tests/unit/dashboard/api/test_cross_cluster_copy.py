@@ -92,7 +92,7 @@ async def test_copy_is_audited_on_both_clusters(
     ("kind", "body"),
     [("copy", {**COPY, "dry_run": True}), ("diff", {"left": "/a", "right": "/x", "cluster": "there"})],
 )
-async def test_job_that_waits_for_a_cluster_says_so_and_can_be_canceled(
+async def test_job_reports_its_wait_for_a_cluster_and_can_be_canceled(
     operator: SignedInUser,
     request: pytest.FixtureRequest,
     monkeypatch: pytest.MonkeyPatch,
