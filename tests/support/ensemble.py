@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import os
 import re
 import signal
 import socket
@@ -234,7 +235,14 @@ class RunningEnsemble(ManagedService):
         return next((server for server in self.processes if self.mode(server) in ("leader", "standalone")), "")
 
     def signal(self, server: str, signal_number: signal.Signals) -> None:
-        self.processes[server].send_signal(signal_number)
+        """Send a signal to a server. After SIGSTOP, wait until all its threads have stopped.
+
+        Only one thread receives the signal. Until that thread is scheduled, the others can still log a proposal.
+        """
+        process = self.processes[server]
+        process.send_signal(signal_number)
+        if signal_number == signal.SIGSTOP and process.returncode is None:
+            os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def kill(self, server: str) -> None:
         """Kill a server with SIGKILL, and wait until it has exited."""

@@ -82,8 +82,6 @@ class Sequence:
         """Pause the leader until the others have elected a new one. This is cheaper than restarting it."""
         leader = self._find_leader()
         self._ensemble.signal(leader, signal.SIGSTOP)
-        # On a busy machine, the old leader can still answer before the signal stops it.
-        wait_for("another server leads", lambda: self._find_leader() != leader)
         self._write()
         self._ensemble.signal(leader, signal.SIGCONT)
         wait_for("the old leader follows", lambda: self._ensemble.mode(leader) == "follower")
