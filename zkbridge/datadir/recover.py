@@ -46,6 +46,8 @@ from zkbridge.model.transactions import Transaction
 # The input does not show how many elections the other servers have held since. If one of their epochs were used again,
 # an old server could join with the same zxid and a different tree, or win an election and erase the new writes.
 SKIPPED_EPOCH_COUNT = 1_000
+# A restore shows as a jump in the epochs. The jump is smaller on a server that was ahead of the restored files.
+MIN_RESTORE_EPOCH_JUMP = SKIPPED_EPOCH_COUNT // 2
 MAX_EPOCH = 2**31 - 2**20  # Zxids are signed, and each later election must still be able to increment the epoch.
 MAX_LISTED_DAMAGES = 20
 
@@ -185,8 +187,13 @@ def format_time(time_ms: float) -> str:
 def _describe_loss(
     directory: DataDirectory, recovery: Recovery, settings: ServerSettings, on_progress: ProgressCallback
 ) -> str:
-    """Explain how the result falls short of what a server loads from ``directory``. Return "" if it does not."""
+    """Explain how the result may fall short of what the server had. Return "" if nothing suggests that it does."""
     point = recovery.point
+    if later_files := [file for file in directory.misplaced if file.zxid > point.zxid]:
+        return (
+            f"{later_files[-1].path} is later than the result at zxid {format_hex(point.zxid)}, but was not used. "
+            "Recover its directory by itself too, and compare the results."
+        )
     if not point.stop_reason and point.snapshot in directory.snapshots[-1:]:
         return ""  # Nothing was skipped, so the directory need not be read again.
     report = check(directory, settings, on_progress)
@@ -238,7 +245,13 @@ def _write_result(
     with (staging / LEFT_OUT_FILE).open("wb") as listing:
         recovery.left_out = _list_left_out(directory, database.zxid, listing, loader.on_progress)
     last_zxid = database.zxid if recovery.left_out.last is None else recovery.left_out.last.zxid
-    recovery.epoch = max(_find_highest_epoch(directory, last_zxid) + SKIPPED_EPOCH_COUNT, options.min_epoch)
+    highest_epoch = _find_highest_epoch(directory, last_zxid)
+    if highest_epoch - epoch_of(database.zxid) >= MIN_RESTORE_EPOCH_JUMP:
+        recovery.warnings.append(
+            f"The files go on to epoch {highest_epoch}, so the ensemble was probably restored since this state. The "
+            "result can lack writes of the restored tree, including earlier ones that are not listed as left out."
+        )
+    recovery.epoch = max(highest_epoch + SKIPPED_EPOCH_COUNT, options.min_epoch)
     if recovery.epoch > MAX_EPOCH:
         raise DataDirectoryError(f"There is no epoch after that of zxid {format_hex(last_zxid)}.")
     # Close the sessions whose expiry would crash the ensemble. Skip this if the user chose a recovery point, because
@@ -448,7 +461,9 @@ class Loader:
         manifest = attempt.snapshot and directory.find_manifest(attempt.snapshot)
         if manifest and attempt.snapshot and replay.last_record is not None:
             # The backup and the logs have different sources, so something must show that they belong together.
-            is_linked = replay.expected_digest is not None or directory.logs[0].zxid <= attempt.snapshot.zxid + 1
+            spans_restore = epoch_of(database.zxid) - epoch_of(attempt.snapshot.zxid) >= MIN_RESTORE_EPOCH_JUMP
+            is_continuous = directory.logs[0].zxid <= attempt.snapshot.zxid + 1 and not spans_restore
+            is_linked = replay.expected_digest is not None or is_continuous
             if contradicts_digest or not is_linked:
                 raise UnrecoverableError(
                     f"The logs do not continue the backup at {manifest.zxid}. They begin too late, or belong to "

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import itertools
 import json
 import os
 import random
+import re
 import shutil
 from collections import Counter
 from dataclasses import dataclass
@@ -16,7 +18,6 @@ from tests.unit.zkbridge.datadir.support import Run
 
 CHECK_COUNT = 40
 DAMAGED_COPY_COUNT = 8
-LOG_COMBINATION_COUNT = 15
 CHOSEN_POINT_COUNT = 8
 
 
@@ -122,16 +123,16 @@ class Copies:
             self.violations.append(f"real tree: {command} wrote a tree that never existed")
             return None
         logged = (logs or copy).logged
-        lost = (copy.held | logged) - set(head.history)
+        lost = (copy.held | (logs or copy).held) - set(head.history)
         listed = {json.loads(line).get("zxid") for line in (output / "left-out.jsonl").read_text().splitlines()}
-        # A write that only a snapshot has cannot be listed, and nor can one that precedes a snapshot of other origin.
-        is_explained = "--zxid" in options or "Stopped early" in result.output or "snapshot was not" in result.output
-        if unreported := [
-            write.name
-            for write in lost
-            if hex(write.zxid) not in listed
-            and not ("No log was applied" in result.output if write in logged else is_explained)
-        ]:
+        # A write that only a snapshot has cannot be listed.
+        if "--zxid" in options or "Stopped early" in result.output or "was not used" in result.output:
+            lost &= logged
+        # Nor can a write that precedes the result, but belongs to another ensemble or restore.
+        if "No log was applied" in result.output or "restored since" in result.output:
+            recovered_zxid = int(re.findall(r"at zxid (0x\w+)", result.output)[0], 16)
+            lost = {write for write in lost if write.zxid > recovered_zxid}
+        if unreported := [write.name for write in lost if hex(write.zxid) not in listed]:
             self.violations.append(f"reported loss: {command} silently lacks {len(unreported)}, from {min(unreported)}")
         return output, head
 
@@ -164,8 +165,9 @@ class Copies:
                 self.recover(copy, "--allow-data-loss")
         with_logs = [copy for copy in copies if copy.logged]
         backups = [copy for copy in copies if copy.is_backup]
-        for _ in range(LOG_COMBINATION_COUNT if backups else 0):
-            self.recover(choose(backups), *choose([(), ("--allow-data-loss",)]), logs=choose(with_logs))
+        for backup, logs in itertools.product(backups, with_logs):
+            if self.recover(backup, logs=logs) is None:
+                self.recover(backup, "--allow-data-loss", logs=logs)
         for _ in range(CHOSEN_POINT_COUNT):
             copy = choose(with_logs)
             write = choose(sorted(copy.logged, key=lambda write: write.name))

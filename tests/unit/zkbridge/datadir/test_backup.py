@@ -27,6 +27,7 @@ from tests.unit.zkbridge.datadir.support import EMPTY_SNAPSHOT, Run, list_recove
 from zkbridge.datadir.recover import format_time
 
 FIRST_EPOCH = 1 << 32
+RESTORED_EPOCH = 998 << 32  # The jump is below 1,000 if the restored files were older than those of this server.
 ZXIDS = [FIRST_EPOCH + counter for counter in range(1, 501)]
 
 BackUp = Callable[..., Path]
@@ -95,8 +96,9 @@ def test_manifest_shows_that_a_copied_snapshot_is_exact(
     [
         {"log.200000001": encode_log((2 << 32) + 1)},
         {"log.100000004": LOG_HEADER + encode_record(ZXIDS[3], CREATE_SESSION, struct.pack("!iiq", 6_000, 2, 123))},
+        {"log.100000001": encode_log(*ZXIDS[:5], RESTORED_EPOCH + 1)},
     ],
-    ids=["a later epoch without digests", "another ensemble's digest"],
+    ids=["a later epoch without digests", "another ensemble's digest", "a restore without digests"],
 )
 def test_logs_that_do_not_continue_a_backup_are_refused(
     files: dict[str, bytes], back_up: BackUp, run: Run, tmp_path: Path
@@ -114,6 +116,29 @@ def test_logs_that_end_before_a_backup_are_reported(
     logs = write_data_dir(tmp_path / "logs", {"log.100000001": encode_log(*ZXIDS[:2]), **torn_log})
     result = run("recover", back_up(encode_log(*ZXIDS[:3])), "--log-dir", logs, "--output", tmp_path / "new")
     assert "No log was applied" in result.output
+
+
+@pytest.mark.parametrize(("epoch", "is_reported"), [(RESTORED_EPOCH, True), (9 << 32, False)])
+def test_result_from_before_a_later_restore_is_reported(
+    epoch: int, is_reported: bool, back_up: BackUp, run: Run, tmp_path: Path
+) -> None:
+    logs = write_data_dir(tmp_path / "logs", {"log.100000001": encode_log(*ZXIDS[:5], epoch + 15)})
+    arguments = (back_up(encode_log(*ZXIDS[:3])), "--log-dir", logs, "--output", tmp_path / "new")
+    assert ("restored since" in run("recover", *arguments).error) == is_reported
+    assert ("restored since" in run("recover", *arguments, "--allow-data-loss").output) == is_reported
+
+
+@pytest.mark.parametrize(("zxid", "status"), [(ZXIDS[4], 0), (ZXIDS[9], 2), (2 << 32, 2)])
+def test_later_snapshot_beside_the_logs_needs_consent(
+    zxid: int, status: int, back_up: BackUp, run: Run, tmp_path: Path
+) -> None:
+    """A server that has received a snapshot from the leader has writes that are not in its logs."""
+    files = {"log.100000001": encode_log(*ZXIDS[:5]), f"snapshot.{zxid:x}": EMPTY_SNAPSHOT}
+    arguments = (back_up(encode_log(*ZXIDS[:3])), "--log-dir", write_data_dir(tmp_path / "logs", files))
+    assert run("recover", *arguments, "--output", tmp_path / "new").status == status
+    assert run("recover", *arguments, "--output", tmp_path / "chosen", "--zxid", hex(ZXIDS[3])).status == 0
+    result = run("recover", *arguments, "--output", tmp_path / "forced", "--allow-data-loss")
+    assert (f"snapshot.{zxid:x}" in result.output) == bool(status)
 
 
 def test_different_backups_have_no_best_copy_unless_a_servers_logs_link_them(
