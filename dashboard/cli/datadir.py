@@ -178,7 +178,7 @@ def _open(path: Path, log_dir: Path | None, **options: Any) -> int:
 @click.option("--zxid", type=_parse_zxid, metavar="ZXID", help="Last transaction to include, such as 0x20000001f.")
 @click.option("--time", type=_parse_time_ms, metavar="TIME", help="Last time to include, with its zone.")
 @click.option("--close-sessions", is_flag=True, help="Close all sessions and delete their ephemeral znodes.")
-@click.option("--allow-data-loss", is_flag=True, help="Write the result even if a server would load more from DIR.")
+@click.option("--allow-data-loss", is_flag=True, help="Write the result even if the files suggest a later state.")
 @click.option(
     "--min-epoch",
     type=_parse_epoch,

@@ -135,7 +135,13 @@ class ServerFiles:
 
     def _copy(self, target: Path) -> None:
         target.mkdir(parents=True)
-        snapshots = locate(self.data_dir, self.log_dir).snapshots[-COPIED_SNAPSHOT_COUNT:]
+        directory = locate(self.data_dir, self.log_dir)
+        if directory.misplaced:
+            raise BackupError(
+                f"{directory.misplaced[0].path} would be left out, and no server starts with it there. Specify the "
+                "dataDir and dataLogDir of one server, and omit --log-dir if it has no dataLogDir."
+            )
+        snapshots = directory.snapshots[-COPIED_SNAPSHOT_COUNT:]
         for snapshot in snapshots:
             shutil.copy2(snapshot.path, target)
         # The logs are listed afterward, so that they cover everything in the snapshots.

@@ -41,6 +41,13 @@ class Copy:
     def zxid(self) -> int:
         return 0 if self.point is None else self.point.zxid
 
+    @property
+    def has_unexamined_files(self) -> bool:
+        """Whether a misplaced file, or a backup that cannot be recovered, may hold writes that nothing else shows."""
+        directory = self.directory
+        is_unrecovered_backup = self.point is None and any(map(directory.find_manifest, directory.snapshots))
+        return is_unrecovered_backup or directory.find_unused_after(self.zxid) is not None
+
     def has_reached(self, first_zxid: int, last_zxid: int) -> bool:
         """Return whether a log or a snapshot has a zxid in this inclusive range, up to the recovered state."""
         ranges = [*self.report.logged, *((file.zxid, file.zxid) for file in self.directory.snapshots)]
@@ -67,6 +74,8 @@ class Comparison:
         if len(self.copies) > 1 and any(item.code == "no-logs" for _, report in checked for item in report.problems):
             # The logs may be in a dataLogDir that was not specified, unless a candidate has its own logs in place.
             candidates = [copy for copy in candidates if copy.directory.logs]
+        if any(copy.has_unexamined_files for copy in self.copies):
+            candidates = []
         candidates.sort(key=lambda copy: (copy.zxid, copy.report.is_intact, -len(copy.report.problems)), reverse=True)
         self.best = next(filter(self._includes_all, candidates), None)
 

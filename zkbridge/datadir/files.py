@@ -157,6 +157,11 @@ class DataDirectory:
         earlier_count = sum(log.zxid <= zxid for log in self.logs)
         return self.logs[max(earlier_count - 1, 0) :]
 
+    def find_unused_after(self, zxid: int) -> DataFile | None:
+        """Return a misplaced file that may have changes after ``zxid``. A log's name does not show where it ends."""
+        files = (file for file in reversed(self.misplaced) if file.zxid > zxid or file.path.name.startswith("log."))
+        return next(files, None)
+
     def find_manifest(self, snapshot: DataFile) -> Manifest | None:
         """Return the manifest of the backup that ``snapshot`` belongs to, or None if a server wrote the snapshot."""
         path = self.snapshot_dir / ".." / MANIFEST_FILE

@@ -36,7 +36,7 @@ from zkbridge.datadir.files import (
     read_epoch,
 )
 from zkbridge.datadir.log_file import LogDamage, LogRecord, read_logs
-from zkbridge.datadir.replay import Replay
+from zkbridge.datadir.replay import MIN_RESTORE_EPOCH_JUMP, Replay
 from zkbridge.datadir.server import ServerSettings
 from zkbridge.datadir.snapshot_file import SnapshotError, read_snapshot, write_snapshot
 from zkbridge.files import sync
@@ -46,15 +46,13 @@ from zkbridge.model.transactions import Transaction
 # The input does not show how many elections the other servers have held since. If one of their epochs were used again,
 # an old server could join with the same zxid and a different tree, or win an election and erase the new writes.
 SKIPPED_EPOCH_COUNT = 1_000
-# A restore shows as a jump in the epochs. The jump is smaller on a server that was ahead of the restored files.
-MIN_RESTORE_EPOCH_JUMP = SKIPPED_EPOCH_COUNT // 2
 MAX_EPOCH = 2**31 - 2**20  # Zxids are signed, and each later election must still be able to increment the epoch.
 MAX_LISTED_DAMAGES = 20
 
 NO_LOGS_WARNING = "There are no transaction logs. If they are elsewhere, use --log-dir."
 DATA_LOSS_REMEDY = (
-    "Nothing was written. Add the missing logs, or use another server's copy. 'zooscope datadir open' shows the later "
-    "state, which may be inconsistent. To write the earlier state anyway, add --allow-data-loss."
+    "Nothing was written. Use the snapshots and all logs of one server, if they have survived, or another server's "
+    "copy. To write the earlier state anyway, add --allow-data-loss."
 )
 
 
@@ -67,7 +65,7 @@ class RecoveryOptions:
     """The point to recover to, and how to write the result.
 
     At most one of ``zxid`` and ``time_ms`` is set. If neither is set, recovery ends at the last good transaction.
-    ``allows_data_loss`` accepts that result even if a server would load more from the same directory.
+    ``allows_data_loss`` accepts that result even if the files suggest a later state.
     """
 
     zxid: int | None = None
@@ -144,11 +142,13 @@ def recover(
     with _create_atomically(output) as staging:
         recovery = _write_result(directory, staging, output, options, Loader(directory, settings, on_progress))
         is_point_chosen = options.zxid is not None or options.time_ms is not None
-        loss = "" if is_point_chosen else _describe_loss(directory, recovery, settings, on_progress)
+        loss = _describe_unused_file(directory, recovery.point.zxid)
+        if not (loss or is_point_chosen):
+            loss = _describe_loss(directory, recovery, settings, on_progress)
         if not (loss or is_point_chosen) and NO_LOGS_WARNING in recovery.warnings:
             loss = f"Any changes after the snapshot would be missing. It has {recovery.znode_count:,} znodes."
         if loss:
-            if not options.allows_data_loss:
+            if not (options.allows_data_loss or is_point_chosen):
                 reasons = [f"  {reason}" for reason in (recovery.point.stop_reason, *recovery.warnings) if reason]
                 raise DataDirectoryError("\n".join([loss, *reasons, DATA_LOSS_REMEDY]))
             recovery.warnings.insert(0, loss)
@@ -184,16 +184,21 @@ def format_time(time_ms: float) -> str:
     return time.isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
+def _describe_unused_file(directory: DataDirectory, zxid: int) -> str:
+    unused = directory.find_unused_after(zxid)
+    if unused is None:
+        return ""
+    return (
+        f"{unused.path} was not used, and may have changes after the result at zxid {format_hex(zxid)}. "
+        f"To compare, recover {unused.path.parent} without --log-dir."
+    )
+
+
 def _describe_loss(
     directory: DataDirectory, recovery: Recovery, settings: ServerSettings, on_progress: ProgressCallback
 ) -> str:
-    """Explain how the result may fall short of what the server had. Return "" if nothing suggests that it does."""
+    """Explain how the result falls short of what a server loads from ``directory``. Return "" if it does not."""
     point = recovery.point
-    if later_files := [file for file in directory.misplaced if file.zxid > point.zxid]:
-        return (
-            f"{later_files[-1].path} is later than the result at zxid {format_hex(point.zxid)}, but was not used. "
-            "Recover its directory by itself too, and compare the results."
-        )
     if not point.stop_reason and point.snapshot in directory.snapshots[-1:]:
         return ""  # Nothing was skipped, so the directory need not be read again.
     report = check(directory, settings, on_progress)
@@ -207,6 +212,7 @@ def _describe_loss(
         f"The last exact state is earlier than what a server reads from this directory. It has "
         f"{recovery.znode_count:,} znodes at zxid {format_hex(point.zxid)}, whereas a server loads "
         f"{report.snapshot.path.name} and reaches {report.znode_count:,} znodes at zxid {format_hex(report.last_zxid)}."
+        " 'zooscope datadir open' shows that later state, which may be inconsistent."
     )
 
 
@@ -248,8 +254,8 @@ def _write_result(
     highest_epoch = _find_highest_epoch(directory, last_zxid)
     if highest_epoch - epoch_of(database.zxid) >= MIN_RESTORE_EPOCH_JUMP:
         recovery.warnings.append(
-            f"The files go on to epoch {highest_epoch}, so the ensemble was probably restored since this state. The "
-            "result can lack writes of the restored tree, including earlier ones that are not listed as left out."
+            f"The files reach epoch {highest_epoch}, but this state is from epoch {epoch_of(database.zxid)}. If the "
+            "ensemble was restored in between, the result can lack writes that are not listed as left out."
         )
     recovery.epoch = max(highest_epoch + SKIPPED_EPOCH_COUNT, options.min_epoch)
     if recovery.epoch > MAX_EPOCH:
@@ -461,13 +467,16 @@ class Loader:
         manifest = attempt.snapshot and directory.find_manifest(attempt.snapshot)
         if manifest and attempt.snapshot and replay.last_record is not None:
             # The backup and the logs have different sources, so something must show that they belong together.
-            spans_restore = epoch_of(database.zxid) - epoch_of(attempt.snapshot.zxid) >= MIN_RESTORE_EPOCH_JUMP
-            is_continuous = directory.logs[0].zxid <= attempt.snapshot.zxid + 1 and not spans_restore
-            is_linked = replay.expected_digest is not None or is_continuous
+            is_linked = replay.expected_digest is not None or directory.logs[0].zxid <= attempt.snapshot.zxid + 1
             if contradicts_digest or not is_linked:
                 raise UnrecoverableError(
                     f"The logs do not continue the backup at {manifest.zxid}. They begin too late, or belong to "
                     "another ensemble or restore. Use another server's logs, or recover without them."
+                )
+            if replay.expected_digest is None:
+                warnings.append(
+                    "The logs have no digests, so only their zxids link them to the backup. If the ensemble has been "
+                    "started from empty disks since, the result is a tree that never existed."
                 )
         time_ms = manifest.last_transaction_time_ms if manifest else None
         last_record = replay.last_record or self._find_last_record(database.zxid)

@@ -18,6 +18,9 @@ from zkbridge.model.observations import format_hex
 # limited. The digest after the last transaction is verified regardless of this limit.
 MAX_EPOCH_CHECKS = 20
 
+# `recover` skips 1,000 epochs. The jump is smaller on a server that was ahead of the restored files.
+MIN_RESTORE_EPOCH_JUMP = 500
+
 
 class Gap(NamedTuple):
     """Missing transactions after ``after_zxid``. ``file`` is the file that revealed the gap."""
@@ -47,6 +50,8 @@ class Replay:
             self.note_existing_zxid(snapshot.zxid, snapshot)
             if snapshot.zxid == database.zxid:
                 self.note_existing_zxid(exact_zxid, snapshot)
+        for file in directory.misplaced:
+            self.note_existing_zxid(file.zxid, file)
         for log in directory.logs:
             if counter_of(log.zxid):
                 self.note_existing_zxid(log.zxid - 1, log)
@@ -61,7 +66,9 @@ class Replay:
         zxid = record.transaction.zxid
         if zxid <= last_zxid + 1:
             return None
-        if not is_successor(last_zxid, zxid):
+        # A restore replaces the tree without a log record, so only a digest can show that the tree is the same.
+        may_follow_restore = record.digest is None and epoch_of(zxid) - epoch_of(last_zxid) >= MIN_RESTORE_EPOCH_JUMP
+        if may_follow_restore or not is_successor(last_zxid, zxid):
             message = f"The transactions between {format_hex(last_zxid)} and {format_hex(zxid)} are missing"
             if epoch_of(zxid) == epoch_of(last_zxid):
                 message += f" ({zxid - last_zxid - 1:,} in all)"

@@ -137,7 +137,7 @@ def _format_location(problem: Problem) -> str:
 def _add_comparison(output: _TextReport, comparison: Comparison) -> None:
     best = comparison.best
     if best is not None:
-        output.add(f"Best copy: {best.report.path}")
+        output.add(f"Best copy: {_format_arguments(best)}")
         output.add("Recovering it loses no write of another copy. 'recover' would write:")
     elif any(copy.point for copy in comparison.copies):
         output.add(
@@ -156,7 +156,12 @@ def _add_comparison(output: _TextReport, comparison: Comparison) -> None:
             if copy.point.stop_reason:
                 summary += f" It stops early: {copy.point.stop_reason}"
             summary = " ".join([summary, *copy.point.warnings])
-        output.add(f"{copy.report.path}: {summary}", indent=2, hanging_indent=2)
+        output.add(f"{_format_arguments(copy)}: {summary}", indent=2, hanging_indent=2)
+
+
+def _format_arguments(copy: Copy) -> str:
+    path, log_path = copy.directory.path, copy.directory.log_path
+    return str(path) if log_path == path else f"{path} --log-dir {log_path}"
 
 
 def format_recovery(recovery: Recovery, width: int) -> str:
@@ -213,7 +218,7 @@ def _add_next_steps(output: _TextReport, recovery: Recovery) -> None:
         "If Zooscope reports that transactions were lost, run 'zooscope accept --export lost.ndjson', which saves the "
         "writes that the result lacks. Use --no-export only if you meant to discard them. Then start the clients.",
         "Move any backups that are later than this state out of their directory. They hold what you discarded, so "
-        "every run of 'zooscope backup' would pin them and exit with 1.",
+        "every run of 'zooscope backup' may pin them and exit with 1.",
     ]
     if recovery.ephemeral_count and not recovery.closes_sessions:
         steps.insert(
@@ -245,7 +250,7 @@ def _add_left_out(output: _TextReport, recovery: Recovery) -> None:
     elif recovery.point.stop_reason:
         output.add("The missing transactions. The logs have nothing after them.", indent=2)
     else:
-        output.add("Nothing: these files end here. Another server's logs may have later transactions.", indent=2)
+        output.add("Nothing: these logs end here. A later snapshot or another server's logs may have more.", indent=2)
 
 
 def _format_point(zxid: int, time_ms: float | None) -> str:

@@ -129,7 +129,10 @@ class Copies:
         if "--zxid" in options or "Stopped early" in result.output or "was not used" in result.output:
             lost &= logged
         # Nor can a write that precedes the result, but belongs to another ensemble or restore.
-        if "No log was applied" in result.output or "restored since" in result.output:
+        reports_restore = "restored in between" in result.output
+        if reports_restore and not (logs or copy).restore_count:
+            self.violations.append(f"intact copy: {command} warns of a restore that did not happen")
+        if reports_restore or "No log was applied" in result.output:
             recovered_zxid = int(re.findall(r"at zxid (0x\w+)", result.output)[0], 16)
             lost = {write for write in lost if write.zxid > recovered_zxid}
         if unreported := [write.name for write in lost if hex(write.zxid) not in listed]:

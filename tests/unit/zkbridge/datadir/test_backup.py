@@ -7,6 +7,7 @@ import json
 import os
 import shutil
 import struct
+import zlib
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -72,7 +73,9 @@ def test_oversized_session_is_closed_by_the_restore_and_not_by_the_backup(
 def test_later_logs_apply_to_a_backup(later_zxids: list[int], back_up: BackUp, run: Run, tmp_path: Path) -> None:
     backup = back_up(encode_log(*ZXIDS[:300]))
     logs = write_data_dir(tmp_path / "logs", {"log.100000001": encode_log(*ZXIDS, *later_zxids), "acceptedEpoch": b"7"})
-    assert run("recover", backup, "--log-dir", logs, "--output", tmp_path / "new").status == 0
+    result = run("recover", backup, "--log-dir", logs, "--output", tmp_path / "new")
+    assert result.status == 0
+    assert "no digests" in result.output
     assert list_recovered(tmp_path / "new") == [f"/n{zxid}" for zxid in ZXIDS + later_zxids]
     assert (tmp_path / "new/version-2/currentEpoch").read_text() == "1007"
 
@@ -96,9 +99,8 @@ def test_manifest_shows_that_a_copied_snapshot_is_exact(
     [
         {"log.200000001": encode_log((2 << 32) + 1)},
         {"log.100000004": LOG_HEADER + encode_record(ZXIDS[3], CREATE_SESSION, struct.pack("!iiq", 6_000, 2, 123))},
-        {"log.100000001": encode_log(*ZXIDS[:5], RESTORED_EPOCH + 1)},
     ],
-    ids=["a later epoch without digests", "another ensemble's digest", "a restore without digests"],
+    ids=["a later epoch without digests", "another ensemble's digest"],
 )
 def test_logs_that_do_not_continue_a_backup_are_refused(
     files: dict[str, bytes], back_up: BackUp, run: Run, tmp_path: Path
@@ -118,27 +120,67 @@ def test_logs_that_end_before_a_backup_are_reported(
     assert "No log was applied" in result.output
 
 
-@pytest.mark.parametrize(("epoch", "is_reported"), [(RESTORED_EPOCH, True), (9 << 32, False)])
-def test_result_from_before_a_later_restore_is_reported(
-    epoch: int, is_reported: bool, back_up: BackUp, run: Run, tmp_path: Path
+@pytest.mark.parametrize(
+    ("zxid", "is_reported"),
+    [(RESTORED_EPOCH + 1, True), (RESTORED_EPOCH + 15, True), ((9 << 32) + 15, False)],
+    ids=["rejoined before the first write", "rejoined later", "no restore"],
+)
+def test_recovery_stops_at_a_restore_and_reports_it(
+    zxid: int, is_reported: bool, back_up: BackUp, run: Run, tmp_path: Path
 ) -> None:
-    logs = write_data_dir(tmp_path / "logs", {"log.100000001": encode_log(*ZXIDS[:5], epoch + 15)})
-    arguments = (back_up(encode_log(*ZXIDS[:3])), "--log-dir", logs, "--output", tmp_path / "new")
-    assert ("restored since" in run("recover", *arguments).error) == is_reported
-    assert ("restored since" in run("recover", *arguments, "--allow-data-loss").output) == is_reported
+    server = write_server(tmp_path / "old", encode_log(*ZXIDS[:5], zxid))
+    for source in (server, back_up(encode_log(*ZXIDS[:3]))):
+        output = tmp_path / f"from-{source.name}"
+        logs = shutil.copytree(server, tmp_path / f"logs-{source.name}", ignore=shutil.ignore_patterns("snapshot.*"))
+        arguments = (source, "--output", output, *(() if source == server else ("--log-dir", logs)))
+        assert run("recover", *arguments).status == 2
+        assert ("restored in between" in run("recover", *arguments, "--allow-data-loss").output) == is_reported
+        assert list_recovered(output) == [f"/n{zxid}" for zxid in ZXIDS[:5]]
 
 
-@pytest.mark.parametrize(("zxid", "status"), [(ZXIDS[4], 0), (ZXIDS[9], 2), (2 << 32, 2)])
-def test_later_snapshot_beside_the_logs_needs_consent(
-    zxid: int, status: int, back_up: BackUp, run: Run, tmp_path: Path
+@pytest.mark.parametrize(
+    ("snapshot_zxid", "later_zxids", "status"),
+    [(ZXIDS[4], [], 0), (ZXIDS[9], [], 2), (2 << 32, [], 2), (ZXIDS[9], [(2 << 32) + 1], 2)],
+    ids=["within the logs", "after the logs", "in the next epoch", "between the logs"],
+)
+def test_snapshot_with_writes_that_the_logs_lack_needs_consent(
+    snapshot_zxid: int, later_zxids: list[int], status: int, back_up: BackUp, run: Run, tmp_path: Path
 ) -> None:
     """A server that has received a snapshot from the leader has writes that are not in its logs."""
-    files = {"log.100000001": encode_log(*ZXIDS[:5]), f"snapshot.{zxid:x}": EMPTY_SNAPSHOT}
-    arguments = (back_up(encode_log(*ZXIDS[:3])), "--log-dir", write_data_dir(tmp_path / "logs", files))
-    assert run("recover", *arguments, "--output", tmp_path / "new").status == status
-    assert run("recover", *arguments, "--output", tmp_path / "chosen", "--zxid", hex(ZXIDS[3])).status == 0
-    result = run("recover", *arguments, "--output", tmp_path / "forced", "--allow-data-loss")
-    assert (f"snapshot.{zxid:x}" in result.output) == bool(status)
+    files = {"log.100000001": encode_log(*ZXIDS[:5], *later_zxids), f"snapshot.{snapshot_zxid:x}": EMPTY_SNAPSHOT}
+    backup, logs = back_up(encode_log(*ZXIDS[:3])), write_data_dir(tmp_path / "logs", files)
+    arguments = ("recover", backup, "--log-dir", logs)
+    assert run(*arguments, "--output", tmp_path / "new").status == status
+    assert run(*arguments, "--output", tmp_path / "chosen", "--zxid", hex(ZXIDS[3])).status == 0
+    assert run(*arguments, "--output", tmp_path / "forced", "--allow-data-loss").status == 0
+    assert list_recovered(tmp_path / "forced") == [f"/n{zxid}" for zxid in ZXIDS[:5]]
+    other = write_server(tmp_path / "other", encode_log(*ZXIDS[:7]))
+    result = run("check", backup, other, "--log-dir", logs, "--log-dir", other, "--format", "json")
+    assert json.loads(result.output)["best"] == (None if status else str(other))
+
+
+def test_stale_log_directory_does_not_hide_a_servers_own_logs(zooscope: Run, run: Run, tmp_path: Path) -> None:
+    server = write_server(tmp_path / "server", encode_log(*ZXIDS[:10]))
+    stale = write_data_dir(tmp_path / "stale", {"log.100000001": encode_log(*ZXIDS[:5])})
+    for result in (
+        run("recover", server, "--log-dir", stale, "--output", tmp_path / "new"),
+        zooscope("backup", "--data-dir", server, "--log-dir", stale, "--output", tmp_path / "backups"),
+    ):
+        assert result.status != 0
+        assert str(server / "version-2/log.100000001") in result.error
+    result = run("recover", server, "--log-dir", stale, "--zxid", hex(ZXIDS[3]), "--output", tmp_path / "new")
+    assert str(server / "version-2/log.100000001") in result.output
+
+
+def test_backup_that_its_logs_do_not_continue_prevents_a_best_copy(back_up: BackUp, run: Run, tmp_path: Path) -> None:
+    backup = back_up(encode_log(*ZXIDS[:3]))
+    empty_tree_digest = zlib.crc32(bytes(60)) + zlib.crc32(b"/zookeeper" + bytes(60))
+    sessions = [encode_record(zxid, CREATE_SESSION, struct.pack("!iiq", 6_000, 2, empty_tree_digest)) for zxid in ZXIDS]
+    logs = write_data_dir(tmp_path / "logs", {"log.100000001": LOG_HEADER + b"".join(sessions)})
+    wiped = write_data_dir(tmp_path / "wiped", {"snapshot.0": EMPTY_SNAPSHOT})
+    result = run("check", backup, wiped, "--log-dir", logs, "--log-dir", logs)
+    assert "Best copy: none" in result.output
+    assert f"{wiped} --log-dir {logs}: 4 znodes" in result.output
 
 
 def test_different_backups_have_no_best_copy_unless_a_servers_logs_link_them(
@@ -181,7 +223,7 @@ def test_backups_succeed_after_a_restore_once_the_later_ones_are_moved(
     back_up: BackUp, zooscope: Run, tmp_path: Path
 ) -> None:
     _, discarded = (back_up(encode_log(*ZXIDS[:count])) for count in (3, 50))
-    restored_log = encode_log(*ZXIDS[:3], (1_001 << 32) + 1)
+    restored_log = encode_log(*ZXIDS[:3], (2 << 32) + 1)  # A later zxid, but without the discarded writes.
     server = write_server(tmp_path / "server", restored_log)
     result = zooscope("backup", "--data-dir", server, "--output", tmp_path / "backups")
     assert result.status == 1
