@@ -139,7 +139,7 @@ class ServerFiles:
         if directory.misplaced:
             raise BackupError(
                 f"{directory.misplaced[0].path} would be left out, and no server starts with it there. Specify the "
-                "dataDir and dataLogDir of one server, and omit --log-dir if it has no dataLogDir."
+                "dataDir and dataLogDir of one server, or move the file out of the directory if it is an old leftover."
             )
         snapshots = directory.snapshots[-COPIED_SNAPSHOT_COUNT:]
         for snapshot in snapshots:

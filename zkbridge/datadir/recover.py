@@ -142,7 +142,7 @@ def recover(
     with _create_atomically(output) as staging:
         recovery = _write_result(directory, staging, output, options, Loader(directory, settings, on_progress))
         is_point_chosen = options.zxid is not None or options.time_ms is not None
-        loss = _describe_unused_file(directory, recovery.point.zxid)
+        loss = _describe_unused_file(directory, recovery)
         if not (loss or is_point_chosen):
             loss = _describe_loss(directory, recovery, settings, on_progress)
         if not (loss or is_point_chosen) and NO_LOGS_WARNING in recovery.warnings:
@@ -184,13 +184,15 @@ def format_time(time_ms: float) -> str:
     return time.isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
-def _describe_unused_file(directory: DataDirectory, zxid: int) -> str:
-    unused = directory.find_unused_after(zxid)
+def _describe_unused_file(directory: DataDirectory, recovery: Recovery) -> str:
+    """Name a file that may have changes which are neither recovered nor listed as left out. Return "" if none has."""
+    last_left_out = recovery.left_out.last
+    unused = directory.find_unused_after(recovery.point.zxid if last_left_out is None else last_left_out.zxid)
     if unused is None:
         return ""
     return (
-        f"{unused.path} was not used, and may have changes after the result at zxid {format_hex(zxid)}. "
-        f"To compare, recover {unused.path.parent} without --log-dir."
+        f"{unused.path} was not used, and may have later changes. To compare, recover {unused.path.parent} without "
+        "--log-dir. If the file is an old leftover, move it out of the directory."
     )
 
 

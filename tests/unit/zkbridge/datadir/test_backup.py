@@ -151,7 +151,9 @@ def test_snapshot_with_writes_that_the_logs_lack_needs_consent(
     backup, logs = back_up(encode_log(*ZXIDS[:3])), write_data_dir(tmp_path / "logs", files)
     arguments = ("recover", backup, "--log-dir", logs)
     assert run(*arguments, "--output", tmp_path / "new").status == status
-    assert run(*arguments, "--output", tmp_path / "chosen", "--zxid", hex(ZXIDS[3])).status == 0
+    chosen = run(*arguments, "--output", tmp_path / "chosen", "--zxid", hex(ZXIDS[3]))
+    assert chosen.status == 0
+    assert ("was not used" in chosen.output) == (snapshot_zxid > max([ZXIDS[4], *later_zxids]))
     assert run(*arguments, "--output", tmp_path / "forced", "--allow-data-loss").status == 0
     assert list_recovered(tmp_path / "forced") == [f"/n{zxid}" for zxid in ZXIDS[:5]]
     other = write_server(tmp_path / "other", encode_log(*ZXIDS[:7]))
