@@ -130,7 +130,7 @@ class Copies:
             lost &= logged
         # Nor can a write that precedes the result, but belongs to another ensemble or restore.
         reports_restore = "restored in between" in result.output
-        if reports_restore and not (logs or copy).restore_count:
+        if reports_restore and not (copy.restore_count or (logs or copy).restore_count):
             self.violations.append(f"intact copy: {command} warns of a restore that did not happen")
         if reports_restore or "No log was applied" in result.output:
             recovered_zxid = int(re.findall(r"at zxid (0x\w+)", result.output)[0], 16)
