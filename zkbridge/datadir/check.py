@@ -244,6 +244,8 @@ class _Check:
         database = ServerDatabase(snapshot.database, report.version)
         replay = Replay(self._directory, database, snapshot.end_zxid or snapshot.file.zxid)
         needed_logs = set(self._directory.logs_after(snapshot.file.zxid))
+        # A server reads only one log that begins before the snapshot, even of log.1a and log.1a.bak (FileTxnIterator).
+        skipped_logs = set([log for log in self._directory.logs if log.zxid <= snapshot.file.zxid][:-1])
         max_record_bytes = self._settings.max_record_bytes
         file = None
         is_needed = False
@@ -253,7 +255,7 @@ class _Check:
                 file = item.file
                 is_needed = file in needed_logs
                 is_abandoned = False
-            is_read_by_server = is_needed and report.will_start and not is_abandoned
+            is_read_by_server = file not in skipped_logs and report.will_start and not is_abandoned
             if isinstance(item, LogDamage):
                 self._add_log_damage(item, is_read_by_server)
                 is_abandoned = True

@@ -153,9 +153,9 @@ class DataDirectory:
         return bool(self.logs) and self.logs[0].zxid in (1, 1 << 32 | 1)
 
     def logs_after(self, zxid: int) -> tuple[DataFile, ...]:
-        """Return the logs that a server reads for the transactions after ``zxid`` (``FileTxnIterator.init``)."""
-        earlier_count = sum(log.zxid <= zxid for log in self.logs)
-        return self.logs[max(earlier_count - 1, 0) :]
+        """Return the logs that can have transactions after ``zxid``."""
+        first_zxid = max((log.zxid for log in self.logs if log.zxid <= zxid), default=0)
+        return tuple(log for log in self.logs if log.zxid >= first_zxid)
 
     def find_unused_after(self, zxid: int) -> DataFile | None:
         """Return a misplaced file that may have changes after ``zxid``. A log's name does not show where it ends."""
@@ -266,5 +266,7 @@ def _list_files(directory: Path) -> tuple[tuple[DataFile, ...], tuple[DataFile, 
         if not path.is_file():  # Reading a pipe or a device might never end.
             raise DataDirectoryError(f"{path} is not a regular file. Move it out of the directory.")
         files[match[1]].append(DataFile(path, int(match[2], 16), status.st_size, status.st_mtime_ns // 1_000_000))
-    snapshots, logs = (tuple(sorted(group, key=lambda file: file.zxid)) for group in files.values())
+    # Sort in descending order first, as ZooKeeper does, so that files with the same zxid are in the server's order.
+    descending = (sorted(group, key=lambda file: file.zxid, reverse=True) for group in files.values())
+    snapshots, logs = (tuple(reversed(group)) for group in descending)
     return snapshots, logs

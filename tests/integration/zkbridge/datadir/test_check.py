@@ -248,3 +248,18 @@ def test_check_and_recover_handle_a_fuzzy_snapshot_with_a_missing_acl(
     recovery = recover(locate(data_dir), tmp_path / "recovered", RecoveryOptions(), sample_directory.settings)
     assert (recovery.warnings, load_with_zookeeper(recovery.output)[0]) == ([], StartupOutcome(True, 1_000 << 32, 6))
     assert to_startup_outcome(check(locate(data_dir), sample_directory.settings)) == load_with_zookeeper(data_dir)[0]
+
+
+def test_shorter_copy_of_a_log_hides_no_write(
+    load_with_zookeeper: Callable[[Path], tuple[StartupOutcome, str]], sample_directory: SampleDirectory, tmp_path: Path
+) -> None:
+    """The server reads only one of the two logs, and the file system's order decides which."""
+    for short_name in ("log.1", "log.1.bak"):
+        logs = {name: encode_log(1, 2, 3, *(() if name == short_name else (4, 5))) for name in ("log.1", "log.1.bak")}
+        data_dir = write_data_dir(tmp_path / short_name, {"snapshot.2": encode_snapshot(end_zxid=2), **logs})
+        output = tmp_path / f"recovered-{short_name}"
+        assert recover(locate(data_dir), output, RecoveryOptions(), sample_directory.settings).point.zxid == 5
+        report = check(locate(data_dir), sample_directory.settings)
+        outcome, _ = load_with_zookeeper(data_dir)
+        assert to_startup_outcome(report) == outcome
+        assert report.is_intact == (outcome.last_zxid == 5)
