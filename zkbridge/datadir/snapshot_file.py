@@ -54,6 +54,7 @@ _ZNODES_PER_PROGRESS_REPORT = 10_000
 _GZIP_MAGIC = b"\x1f\x8b"
 _SNAPPY_MAGIC = b"\x82SNAPPY\x00"
 _SNAPPY_HEADER_BYTES = 16
+_MAX_SNAPPY_BLOCK_BYTES = 512 * 1024 * 1024  # Beyond this, SnappyInputStream throws an Error, which no server catches.
 _INT = struct.Struct("!i")
 _LONG = struct.Struct("!q")
 _SEAL_BYTES = _LONG.size + len(END_MARKER)
@@ -357,10 +358,12 @@ def _read_snappy(raw: BinaryIO) -> Iterator[bytes]:
     The size of each block is limited, to guard against a zip bomb.
     """
     raw.seek(_SNAPPY_HEADER_BYTES)
+    offset = 0
     while len(prefix := raw.read(_INT.size)) == _INT.size:
         (length,) = _INT.unpack(prefix)
         if not 0 < length <= MAX_RECORD_BYTES:
-            raise cramjam.DecompressionError(f"a block of {length:,} bytes")
+            is_fatal = not 0 <= length <= _MAX_SNAPPY_BLOCK_BYTES
+            raise SnapshotError(f"has a compressed block of {length:,} bytes", offset, is_fatal=is_fatal)
         block = raw.read(length)
         size = cramjam.snappy.decompress_raw_len(block)
         if size > MAX_RECORD_BYTES:
@@ -368,3 +371,4 @@ def _read_snappy(raw: BinaryIO) -> Iterator[bytes]:
         content = bytearray(size)  # If cramjam itself ran out of memory, it would abort the process.
         cramjam.snappy.decompress_raw_into(block, content)
         yield bytes(content)
+        offset += size

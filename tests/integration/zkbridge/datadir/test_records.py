@@ -102,3 +102,18 @@ def test_check_agrees_with_zookeeper(
     predicted = to_startup_outcome(check(locate(data_dir), sample_directory.settings))
     outcome, reason = load_with_zookeeper(data_dir)
     assert predicted == outcome, reason
+
+
+@pytest.mark.parametrize("block_bytes", [-1, 0, 5, 2**31 - 1])
+def test_check_agrees_with_zookeeper_on_a_damaged_snappy_block(
+    block_bytes: int,
+    sample_directory: SampleDirectory,
+    load_with_zookeeper: Callable[[Path], tuple[StartupOutcome, str]],
+    tmp_path: Path,
+) -> None:
+    damaged = b"\x82SNAPPY\x00" + encode_ints(1, 1, block_bytes) + b"\xff" * 50
+    files = {"snapshot.0": encode_snapshot(), "snapshot.1.snappy": damaged, "log.1": encode_log(1, 2)}
+    data_dir = write_data_dir(tmp_path, files)
+    predicted = to_startup_outcome(check(locate(data_dir), sample_directory.settings))
+    outcome, reason = load_with_zookeeper(data_dir)
+    assert predicted == outcome, reason
