@@ -6,6 +6,7 @@ import asyncio
 import ipaddress
 import logging
 import re
+from collections import deque
 from collections.abc import Callable, Collection, Iterator, Mapping
 
 import msgspec
@@ -88,7 +89,8 @@ class InvalidChangeError(Exception):
 class JoiningServer(msgspec.Struct, frozen=True):
     """A joining server's response to ``srvr``.
 
-    If the server did not respond, ``mode`` is '' and ``reason`` explains why.
+    If the server did not respond, ``mode`` is '' and ``reason`` explains why. It is 'silent' instead if the server has
+    responded to an earlier probe.
     """
 
     mode: str = ""
@@ -358,6 +360,8 @@ def _joining_status(spec: ServerSpec, ensemble: Ensemble, probe: JoiningServer) 
         return MemberStatus("responds but has no leader")
     if probe.mode == "mute":
         return MemberStatus("responds but rejects srvr")
+    if probe.mode == "silent":
+        return MemberStatus("responded earlier, but does not respond now")
     if not probe.mode:
         return MemberStatus(f"does not respond: {probe.reason or 'reason unknown'}", can_force=True)
     description = "is a follower" if probe.mode == "follower" else "is an observer"
@@ -451,6 +455,9 @@ class ReconfigCommands:
         self._ensemble = ensemble
         self._tls = tls
         self._disabled_by_session: dict[int, bool] = {}  # A cache with one entry, for the current session.
+        # A server with a higher epoch repeats its election without a pause, so it can be too busy for a probe. That
+        # must not make it look unreachable, because an unreachable server can be added by force.
+        self._reached_addresses: deque[tuple[str, int]] = deque(maxlen=MAX_SERVERS_PER_CHANGE)
 
     def register(self, dispatcher: Dispatcher) -> None:
         dispatcher.register(calls.ENSEMBLE_PREVIEW, self.preview)
@@ -542,9 +549,14 @@ class ReconfigCommands:
         loop = asyncio.get_running_loop()
         respond_at = loop.time() + FAILED_PROBE_DELAY_SECONDS
         status = await self.probe(spec)
+        address = (spec.host.lower(), spec.client_port)
         if status.mode:
+            if address not in self._reached_addresses:
+                self._reached_addresses.append(address)
             return status
         logger.info("Joining server %s does not respond at %s: %s", spec.id, spec.host, status.reason)
+        if address in self._reached_addresses:
+            return JoiningServer("silent")
         await asyncio.sleep(respond_at - loop.time())
         return JoiningServer(
             reason=f"no ZooKeeper server on client port {spec.client_port}; see Zooscope's log for details"
