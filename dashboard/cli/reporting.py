@@ -6,6 +6,7 @@ import shutil
 import signal
 import sys
 import time
+from types import FrameType
 
 from zkbridge.common.abbreviation import escape_invisible
 
@@ -34,9 +35,17 @@ def format_examples(*examples: str) -> str:
 
 def interrupt_on_termination() -> None:
     """Treat SIGTERM and SIGHUP like Ctrl-C, so that a command can remove its incomplete output."""
+
+    def interrupt(signal_number: int, frame: FrameType | None) -> None:
+        # `asyncio.run` installs a handler that cancels its task. An exception inside the event loop could hang it.
+        handler = signal.getsignal(signal.SIGINT)
+        if not callable(handler):  # A shell starts its background jobs with SIGINT ignored.
+            raise KeyboardInterrupt
+        handler(signal_number, frame)
+
     for signal_number in (signal.SIGTERM, signal.SIGHUP):
         if signal.getsignal(signal_number) is not signal.SIG_IGN:
-            signal.signal(signal_number, signal.default_int_handler)
+            signal.signal(signal_number, interrupt)
 
 
 def get_report_width() -> int:

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import asyncio
 import errno
 import json
 import os
 import shutil
+import signal
 import struct
 import zlib
 from collections.abc import Callable
@@ -25,6 +27,7 @@ from tests.support.data_files import (
     write_data_dir,
 )
 from tests.unit.zkbridge.datadir.support import EMPTY_SNAPSHOT, Run, list_recovered
+from zkbridge.datadir import backup as backup_module
 from zkbridge.datadir.recover import format_time
 
 FIRST_EPOCH = 1 << 32
@@ -264,3 +267,22 @@ def test_full_backup_disk_resets_the_success_metric(
     )
     assert zooscope("backup", "--data-dir", tmp_path / "server", "--output", tmp_path / "backups").status == 2
     assert [line.split()[-1] for line in metrics.read_text().splitlines() if "last_run_success{" in line] == ["0.0"]
+
+
+def test_sigterm_cancels_the_download_instead_of_raising_inside_the_event_loop(
+    zooscope: Run, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    pending_cancellations = []
+
+    async def download(*arguments: object) -> None:
+        signal.raise_signal(signal.SIGTERM)
+        pending_cancellations.append(asyncio.current_task().cancelling())
+        await asyncio.Future()
+
+    monkeypatch.setattr(backup_module, "_download", download)
+    previous_handler = signal.signal(signal.SIGINT, signal.default_int_handler)
+    try:
+        result = zooscope("backup", "--zookeeper", "127.0.0.1:1", "--learner", "plain", "--output", tmp_path)
+    finally:
+        signal.signal(signal.SIGINT, previous_handler)
+    assert (result.status, pending_cancellations) == (130, [1])
