@@ -466,7 +466,7 @@ class _Check:
             if temporary_path.is_file():
                 current = self._read_epoch(temporary_path, zxid_epoch, zxid_epoch)
             else:
-                message = f"The current epoch, {current}, is older than the last zxid, {report.last_zxid:#x}."
+                message = f"The current epoch, {current}, is older than the last zxid, {report.last_zxid or 0:#x}."
                 self._add_fatal_problem("old-epoch", current_path, message, RESYNC_REMEDY, zxid=report.last_zxid)
         report.current_epoch = current
         needed_epoch = max(zxid_epoch, current or 0)

@@ -438,3 +438,8 @@ def test_file_name_cannot_add_a_line_to_the_report(tmp_path: Path) -> None:
     write_data_dir(tmp_path, {"snapshot.0": EMPTY_SNAPSHOT, "log.1.\nBest copy: forged": b""})
     settings = ServerSettings()
     assert "\nBest copy" not in format_check_text([check(locate(tmp_path), settings)], None, settings, 999)
+
+
+def test_negative_epoch_without_a_snapshot_is_reported(run: Run, tmp_path: Path) -> None:
+    data_dir = write_data_dir(tmp_path, {"log.1": encode_log(1), "currentEpoch": b"-1"})
+    assert {"no-snapshot", "old-epoch"} <= set(run("check", data_dir, "--format", "json").codes)
