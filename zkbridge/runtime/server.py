@@ -65,8 +65,8 @@ REJECTION_LOG_INTERVAL_SECONDS = 600.0
 
 logger = logging.getLogger(__name__)
 
-# The host whose connection is being accepted. It is used to log failed TLS handshakes. asyncio handles each connection
-# in a copy of the context that accepted the connection, so the value is still available during the handshake.
+# The host that sent the data which asyncio is processing. The log of a failed TLS handshake names it, and an SSL object
+# does not know its socket.
 _peer_address = ContextVar("_peer_address", default="")
 
 _decoder = msgspec.json.Decoder(HubFrame)
@@ -324,6 +324,21 @@ class _HubConnection:
         self._enqueue(await self._server.answer(call))
 
 
+class _AcceptedSocket(socket.socket):
+    """A connection that sets `_peer_address` whenever asyncio reads from it.
+
+    Setting it in ``accept`` is not enough: since Python 3.15, a connection does not inherit the context of that call.
+    """
+
+    def __init__(self, connection: socket.socket, host: str) -> None:
+        super().__init__(fileno=connection.detach())
+        self._host = host
+
+    def recv_into(self, *arguments: Any, **options: Any) -> int:
+        _peer_address.set(self._host)
+        return super().recv_into(*arguments, **options)
+
+
 class _TlsListener(socket.socket):
     """A listening socket that limits the number of connections that have not presented a certificate.
 
@@ -339,7 +354,7 @@ class _TlsListener(socket.socket):
     def accept(self) -> tuple[socket.socket, Any]:
         """Accept a connection on behalf of asyncio."""
         connection, address = super().accept()
-        _peer_address.set(address[0])
+        connection = _AcceptedSocket(connection, address[0])
         self._forget_closed_connections()
         self._pending_handshakes[connection] = address[0]
         if len(self._pending_handshakes) > MAX_PENDING_HANDSHAKES:
