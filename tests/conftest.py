@@ -6,6 +6,7 @@ import gc
 import os
 import secrets
 import signal
+import tempfile
 from collections.abc import Iterator
 from typing import Any
 
@@ -62,6 +63,10 @@ def pytest_configure(config: pytest.Config) -> None:
         suppress_health_check=[HealthCheck.too_slow],
     )
     settings.load_profile("zooscope")
+
+    # The tests' servers keep their files in ``tmp_path``, and ZooKeeper cannot start in a path with a letter such as é.
+    if not os.path.realpath(tempfile.gettempdir()).isascii():
+        os.environ["TMPDIR"] = tempfile.tempdir = "/tmp"
 
     # By default, the garbage collector takes a tenth of the time, mostly to scan modules and collected tests.
     gc.set_threshold(20_000)

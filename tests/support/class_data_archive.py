@@ -17,6 +17,7 @@ from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.lab.download import find_or_download
 from zkbridge.lab.servers import CLASS_DATA_ARCHIVE
+from zkbridge.launcher.run_dir import find_temporary_root
 
 
 def main() -> None:
@@ -27,7 +28,7 @@ def main() -> None:
     CLASS_DATA_ARCHIVE.unlink(missing_ok=True)
     partial_archive = CLASS_DATA_ARCHIVE.with_suffix(".part")  # The JVM crashes on a truncated archive.
     archive_options = ["-XX:+IgnoreUnrecognizedVMOptions", f"-XX:ArchiveClassesAtExit={partial_archive}"]
-    with tempfile.TemporaryDirectory() as directory:
+    with tempfile.TemporaryDirectory(dir=find_temporary_root()) as directory:
         ensemble = RunningEnsemble(Path(directory), 3)
         ensemble.plan = msgspec.structs.replace(ensemble.plan, password=secrets.token_hex())
         ensemble.plan.write()

@@ -60,7 +60,7 @@ class Demo(Site):
         self._superuser = credentials.generate_superuser()
         self._identity_path = str(credentials.write(run.path, self._superuser))
         self.ensemble = plan_ensemble(
-            run.path,
+            run.create_server_dir(),
             servers,
             relayed=is_relayed,
             super_digest=self._superuser.digest,

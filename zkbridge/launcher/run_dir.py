@@ -6,6 +6,9 @@ A run directory holds the files of one run of Zooscope. The run's supervisor kee
     .run/state/  held  web/  history/
     .run/logs/   The logs of ``serve`` on a terminal.
 
+If the path does not suit Unix sockets or ZooKeeper, their files are in a temporary directory instead. The file
+``sockets`` or ``servers`` then contains its path.
+
 The lock file contains the supervisor's pid. The operating system releases the lock even if the supervisor crashes, so
 an unlocked directory is abandoned. `remove_abandoned` kills the processes listed in such a directory, then deletes it.
 
@@ -166,6 +169,8 @@ def signal_processes(
 
 # Operating systems limit the path of a Unix socket to between 104 and 108 bytes.
 MAX_SOCKET_PATH_BYTES = 100
+# This leaves room for "/zooscope-12345678/supervisor.sock".
+MAX_TEMPORARY_ROOT_BYTES = MAX_SOCKET_PATH_BYTES - 34
 
 # Matches the names of run directories. Others can have a lock file too, such as a cluster's under a ``history_dir``.
 RUN_GLOB = f"*-{'[0-9]' * 8}-{'[0-9]' * 6}-{'[0-9a-f]' * 4}"
@@ -204,8 +209,16 @@ class RunDirectory:
         self.logs.mkdir(mode=0o700)
         self.web.mkdir(mode=0o700)
         if len(os.fsencode(path / "supervisor.sock")) > MAX_SOCKET_PATH_BYTES:
-            self.sockets = Path(tempfile.mkdtemp(prefix="zooscope-"))
-            (path / "sockets").write_text(str(self.sockets))
+            self.sockets = self._create_temporary_dir("sockets")
+
+    def create_server_dir(self) -> Path:
+        """Return a directory in which ZooKeeper servers can keep their files until the run ends."""
+        return self.path if _suits_zookeeper(self.path) else self._create_temporary_dir("servers")
+
+    def _create_temporary_dir(self, purpose: str) -> Path:
+        directory = tempfile.mkdtemp(prefix="zooscope-", dir=find_temporary_root())
+        (self.path / purpose).write_text(directory)
+        return Path(directory)
 
     @property
     def history(self) -> Path:
@@ -242,6 +255,22 @@ class RunDirectory:
         for file in (self._lock, self._state_lock):
             if file is not None:
                 os.close(file)
+
+
+def find_temporary_root() -> Path:
+    """Return the system's temporary directory, or /tmp if its path does not suit ZooKeeper or Unix sockets."""
+    root = Path(tempfile.gettempdir())
+    return root if _suits_zookeeper(root) and len(os.fsencode(root)) <= MAX_TEMPORARY_ROOT_BYTES else Path("/tmp")
+
+
+def _suits_zookeeper(path: Path) -> bool:
+    """Return whether a server with its files in ``path`` can start more than once.
+
+    ZooKeeper reads zoo.cfg as a Java properties file, in Latin-1 and with backslash escapes. It then rewrites the file
+    as plain UTF-8, and resolves symbolic links (``QuorumPeerConfig.editStaticConfig``). So neither escaping nor a link
+    would help with a letter such as é.
+    """
+    return all(text.isascii() and "\\" not in text for text in (str(path), str(path.resolve())))
 
 
 def create(home: Path, kind: str) -> tuple[RunDirectory, list[ProcessIdentity]]:
@@ -344,10 +373,11 @@ def _stop_leftovers(path: Path) -> list[ProcessIdentity]:
 
 
 def _delete(path: Path, keep_logs: bool) -> None:
-    with contextlib.suppress(OSError):
-        sockets = Path((path / "sockets").read_text())
-        if sockets.name.startswith("zooscope-"):
-            shutil.rmtree(sockets, ignore_errors=True)
+    for purpose in ("sockets", "servers"):
+        with contextlib.suppress(OSError):
+            temporary_dir = Path((path / purpose).read_text())
+            if temporary_dir.name.startswith("zooscope-"):
+                shutil.rmtree(temporary_dir, ignore_errors=True)
     for entry in path.iterdir():
         if entry.name == "logs" and keep_logs:
             continue

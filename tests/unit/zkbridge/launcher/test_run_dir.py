@@ -5,6 +5,7 @@ import socket
 import stat
 import subprocess
 import sys
+import tempfile
 from pathlib import Path
 
 import pytest
@@ -130,8 +131,9 @@ def test_logs_of_the_latest_failed_runs_are_retained(tmp_path: Path) -> None:
     assert sum(entry.is_dir() for entry in tmp_path.iterdir()) == run_dir.MAX_FAILED_RUNS
 
 
-def test_socket_paths_stay_within_the_length_limit(tmp_path: Path) -> None:
+def test_socket_paths_stay_within_the_length_limit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     deep = tmp_path / ("x" * 100)
+    monkeypatch.setattr(tempfile, "tempdir", str(deep))
     run, _ = run_dir.create(deep, "demo")
     try:
         with socket.socket(socket.AF_UNIX) as listener:
@@ -140,6 +142,22 @@ def test_socket_paths_stay_within_the_length_limit(tmp_path: Path) -> None:
     finally:
         run.remove()
     assert not run.sockets.exists()
+
+
+@pytest.mark.parametrize("name", ["Téléchargements", "back\\slash", "link"])
+def test_servers_get_a_plain_ascii_path_that_is_removed_with_the_run(
+    name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / "文档").mkdir()
+    (tmp_path / "link").symlink_to("文档")
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path / name))
+    monkeypatch.setattr(run_dir, "MAX_TEMPORARY_ROOT_BYTES", 1_000)
+    run, _ = run_dir.create(tmp_path / name, "demo")
+    servers = run.create_server_dir()
+    assert servers.parent == Path("/tmp")
+    assert stat.S_IMODE(servers.stat().st_mode) == 0o700
+    run.remove()
+    assert not servers.exists()
 
 
 def test_persistent_state_is_exclusive_and_outlives_the_run(tmp_path: Path) -> None:
