@@ -13,11 +13,9 @@ from pathlib import Path, PurePosixPath
 from zkbridge.lab import java
 from zkbridge.lab.java import DOWNLOAD_VERSION
 
-# Unlike the download mirrors, the archive keeps old releases.
-URL = (
-    f"https://archive.apache.org/dist/zookeeper/zookeeper-{DOWNLOAD_VERSION}/"
-    f"apache-zookeeper-{DOWNLOAD_VERSION}-bin.tar.gz"
-)
+_RELEASE_PATH = f"zookeeper/zookeeper-{DOWNLOAD_VERSION}/apache-zookeeper-{DOWNLOAD_VERSION}-bin.tar.gz"
+# The download site has only the current releases. The archive has them all, but is often slow.
+URLS = (f"https://dlcdn.apache.org/{_RELEASE_PATH}", f"https://archive.apache.org/dist/{_RELEASE_PATH}")
 SHA512 = (
     "e999626df06de30dc8bb53bb51da9bb786b1658406adafc6b92f104d72ca25e8"
     "69f70a57c83a726f8b9558cc0fb519fc20f201aa5d6da09884bc4be5fe6dd3b0"
@@ -38,12 +36,23 @@ def find_or_download(environ: Mapping[str, str] = os.environ) -> java.Java:
     except java.ZooKeeperMissingError as missing:
         home = java.get_download_home(environ)
         print(f"{missing.reason} Downloading ZooKeeper {DOWNLOAD_VERSION} to {home}", file=sys.stderr)
-    _install(home)
-    return java.find(environ)
+    failures = []
+    for url in URLS:
+        reason = _try_install(url, home)
+        if reason is None:
+            return java.find(environ)
+        failures.append(f"Cannot download {url}: {reason}.")
+    raise java.JavaMissingError(
+        " ".join(failures), "Try again, or unpack a ZooKeeper release yourself and set ZOOKEEPER_HOME to its directory."
+    )
 
 
-def _install(home: Path) -> None:
-    """Create ``home`` atomically, so that an interrupted run leaves no partial installation."""
+def _try_install(url: str, home: Path) -> str | None:
+    """Create ``home`` atomically, so that an interrupted run leaves no partial installation.
+
+    Returns:
+        The reason for a failure, or None.
+    """
     # Imported late, because they are slow to load, and only the first run needs them.
     import pooch
     import requests
@@ -68,7 +77,7 @@ def _install(home: Path) -> None:
     try:
         home.parent.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(prefix=".download-", dir=home.parent) as scratch:
-            archive = pooch.retrieve(URL, f"sha512:{SHA512}", path=scratch, downloader=fetch)
+            archive = pooch.retrieve(url, f"sha512:{SHA512}", path=scratch, downloader=fetch)
             unpacked = Path(scratch, "unpacked")
             _unpack(archive, unpacked)
             try:
@@ -76,21 +85,17 @@ def _install(home: Path) -> None:
             except OSError:
                 if not any(home.glob("lib/zookeeper-[0-9]*.jar")):  # Otherwise, a concurrent run finished first.
                     raise
-        return
+        return None
     except requests.HTTPError as error:
-        reason = f"the server answered {error}".partition(" for url")[0]
+        return f"the server answered {error}".partition(" for url")[0]
     except requests.exceptions.SSLError:
-        reason = "the TLS connection could not be verified (add a private CA to the system's store or SSL_CERT_FILE)"
+        return "the TLS connection could not be verified (add a private CA to the system's store or SSL_CERT_FILE)"
     except requests.RequestException:
-        reason = "the connection failed or was interrupted"
+        return "the connection failed or was interrupted"
     except ValueError:
-        reason = "the file does not have the expected checksum, and was discarded"
+        return "the file does not have the expected checksum, and was discarded"
     except OSError as error:
-        reason = f"{home} cannot be created ({error.strerror or error})"
-    raise java.JavaMissingError(
-        f"Cannot download {URL}: {reason}.",
-        "Try again, or unpack a ZooKeeper release yourself and set ZOOKEEPER_HOME to its directory.",
-    )
+        return f"{home} cannot be created ({error.strerror or error})"
 
 
 def _unpack(archive: str, home: Path) -> None:

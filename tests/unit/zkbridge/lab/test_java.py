@@ -124,7 +124,8 @@ def responses(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[list[
         monkeypatch.setenv("SSL_CERT_FILE", str(authority.ca))
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
         monkeypatch.setenv("no_proxy", "127.0.0.1")
-        monkeypatch.setattr(download, "URL", f"https://127.0.0.1:{server.server_port}/zookeeper.tar.gz")
+        urls = [f"https://127.0.0.1:{server.server_port}/{site}/zookeeper.tar.gz" for site in ("current", "archive")]
+        monkeypatch.setattr(download, "URLS", urls)
         monkeypatch.setattr(download, "SHA512", hashlib.sha512(archive).hexdigest())
         yield planned
         server.shutdown()
@@ -147,11 +148,11 @@ def test_old_installation_causes_one_download(environ: Environ, tmp_path: Path, 
 @pytest.mark.parametrize(
     ("response", "cause"), [("corrupt", "checksum"), ("interrupted", "connection"), ("missing", "404")]
 )
-def test_failed_download_leaves_nothing_and_can_be_repeated(
+def test_failed_download_leaves_nothing_and_falls_back_to_the_archive(
     environ: Environ, responses: list[str], response: str, cause: str
 ) -> None:
-    responses += [response, "good"]
-    with pytest.raises(java.JavaMissingError, match=cause):
+    responses += [response, response, response, "good"]
+    with pytest.raises(java.JavaMissingError, match=f"/current/.*{cause}.*/archive/.*{cause}"):
         download.find_or_download(environ)
     assert not list_cached_files(environ)
     assert download.find_or_download(environ) == java.find(environ)
@@ -165,6 +166,6 @@ def test_unknown_authority_is_reported_with_the_remedy(environ: Environ, monkeyp
 
 
 def test_unreachable_server_is_reported_with_the_alternative(environ: Environ, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(download, "URL", "http://127.0.0.1:1/zookeeper.tar.gz")
+    monkeypatch.setattr(download, "URLS", ["http://127.0.0.1:1/zookeeper.tar.gz"])
     with pytest.raises(java.JavaMissingError, match=r"127\.0\.0\.1:1/.*ZOOKEEPER_HOME"):
         download.find_or_download(environ)
