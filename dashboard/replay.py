@@ -11,13 +11,14 @@ import base64
 import re
 import zlib
 from http import HTTPStatus
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 from typing import Any
 
 import msgspec
 
 from dashboard import recording_file
+from zkbridge.sockets import LoopbackServer
 
 MAX_FILE_BYTES = 200_000_000
 MAX_DECOMPRESSED_RECORD_BYTES = 200_000_000
@@ -118,7 +119,7 @@ class _RecordDecoder:
         return content
 
 
-def create_server(page: bytes, port: int) -> ThreadingHTTPServer:
+def create_server(page: bytes, port: int) -> LoopbackServer:
     """Create a server on the loopback interface that serves ``page`` at ``/``. Port 0 selects a free port."""
 
     class Handler(BaseHTTPRequestHandler):
@@ -142,4 +143,4 @@ def create_server(page: bytes, port: int) -> ThreadingHTTPServer:
         def log_message(self, *_: Any) -> None:
             """Suppress the access log."""
 
-    return ThreadingHTTPServer(("127.0.0.1", port), Handler)
+    return LoopbackServer(port, Handler)

@@ -22,7 +22,6 @@ import asyncio
 import fcntl
 import math
 import os
-import resource
 from collections.abc import AsyncIterator
 from contextlib import suppress
 from enum import Enum, auto
@@ -49,6 +48,7 @@ from twisted.web.http import HTTPChannel
 from dashboard.core import addresses, errors
 from dashboard.imports import loading_modules
 from zkbridge.protocol.base import ErrorInfo
+from zkbridge.sockets import raise_open_file_limit
 
 # A client must send its request at 0.4 Mbit/s or faster, but may fall behind by up to the grace period. This allows
 # about 30 seconds for the headers, and five and a half hours for a 1 GB upload.
@@ -455,21 +455,6 @@ class Server(daphne.server.Server):
             websocket.serverClose(CLOSE_SERVICE_RESTART)
         closed = DeferredList([websocket.is_closed for websocket in websockets])
         return closed.addTimeout(WEBSOCKET_CLOSE_TIMEOUT_SECONDS, reactor).addErrback(lambda timeout: None)
-
-
-# The first is OPEN_MAX, which the manual page of setrlimit on macOS recommends.
-FALLBACK_OPEN_FILE_LIMITS = (10_240, 4_096, 1_024)
-
-
-def raise_open_file_limit() -> int:
-    """Raise the soft limit on open files (often 1,024, or 256 on macOS), and return the new soft limit."""
-    soft_limit, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
-    # macOS reports an unlimited hard limit, but rejects it as a soft limit.
-    for limit in (hard_limit, *(lower for lower in FALLBACK_OPEN_FILE_LIMITS if lower > soft_limit)):
-        with suppress(OSError, ValueError):
-            resource.setrlimit(resource.RLIMIT_NOFILE, (limit, hard_limit))
-            break
-    return resource.getrlimit(resource.RLIMIT_NOFILE)[0]
 
 
 def hold_sqlite_open() -> None:

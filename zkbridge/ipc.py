@@ -19,6 +19,8 @@ from typing import IO, Any, TypeVar
 import msgspec
 from msgspec.msgpack import Decoder
 
+from zkbridge.sockets import raise_open_file_limit
+
 MessageT = TypeVar("MessageT")
 
 DEFAULT_MAX_MESSAGE_BYTES = 1 << 20
@@ -126,6 +128,7 @@ def build_child_environment(inherited: Iterable[str] = ()) -> dict[str, str]:
 
 def run_until_terminated(main: Coroutine[Any, Any, None]) -> None:
     """Run the main coroutine of a helper process, and cancel it on SIGTERM or SIGINT."""
+    raise_open_file_limit()  # Each helper holds a connection or two for every phone, node or client.
 
     async def run() -> None:
         task = asyncio.create_task(main)

@@ -33,6 +33,6 @@ def replay(file: Path, port: int | None) -> None:
     # Restore the default SIGINT handler, because a shell may start a background job with SIGINT ignored.
     signal.signal(signal.SIGINT, signal.default_int_handler)
     with server:
-        click.echo(f"http://127.0.0.1:{server.server_port}/")
+        click.echo(f"http://127.0.0.1:{server.port}/")
         with contextlib.suppress(KeyboardInterrupt):
             server.serve_forever()

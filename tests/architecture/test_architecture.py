@@ -41,6 +41,7 @@ BRIDGE_LAYERS = (
     "zkbridge.common",
     "zkbridge.protocol",
     "zkbridge.ipc",
+    "zkbridge.sockets",
     "zkbridge.files",
     "zkbridge.trust_adapter",
     "zkbridge.trust",
@@ -215,7 +216,11 @@ def test_web_process_imports_only_the_shared_packages() -> None:
         for module, imported in find_imports(["dashboard"], ["zkbridge"])
         if not is_within(module, ["dashboard.management", "dashboard.cli"])
         and not is_within(
-            imported, [f"zkbridge.{name}" for name in ("protocol", "common", "ipc", "files", "trust", "trust_adapter")]
+            imported,
+            [
+                f"zkbridge.{name}"
+                for name in ("protocol", "common", "ipc", "sockets", "files", "trust", "trust_adapter")
+            ],
         )
     ]
 

@@ -5,8 +5,10 @@ from __future__ import annotations
 import json
 import threading
 import time
-from http.server import BaseHTTPRequestHandler, HTTPServer
+from http.server import BaseHTTPRequestHandler
 from typing import Any
+
+from zkbridge.sockets import LoopbackServer
 
 
 class Receiver:
@@ -34,12 +36,12 @@ class Receiver:
             def log_message(self, *arguments: object) -> None:
                 pass
 
-        self.server = HTTPServer(("127.0.0.1", 0), Handler)
+        self.server = LoopbackServer(0, Handler)
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
 
     @property
     def url(self) -> str:
-        return f"http://127.0.0.1:{self.server.server_port}/hook"
+        return f"http://127.0.0.1:{self.server.port}/hook"
 
     def close(self) -> None:
         self.server.shutdown()

@@ -4,20 +4,23 @@ import inspect
 import json
 import re
 import resource
+import socket
 import subprocess
 import sys
+from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 
 import pytest
 
-from dashboard.server import raise_open_file_limit
 from tests.support.cli import invoke
 from tests.support.recorded_course import read_course_json
 from tests.unit.zkbridge.lab.scenarios.support import EngineHarness, wait_forever
 from zkbridge.lab import network
 from zkbridge.lab.scenario_cli import ScenarioOutcome
 from zkbridge.lab.scenarios.engine import NO_NETWORK_FAULTS, SCENARIOS, ScenarioEngine
+from zkbridge.launcher.ports import listen_from
 from zkbridge.protocol.scenarios import Scenarios
+from zkbridge.sockets import LoopbackServer, raise_open_file_limit
 
 ON_WINDOWS = """
 import runpy, sys
@@ -57,6 +60,38 @@ def test_open_file_limit_falls_back_but_never_drops(
     monkeypatch.setattr(resource, "getrlimit", lambda kind: tuple(limits))
     monkeypatch.setattr(resource, "setrlimit", set_limits)
     assert raise_open_file_limit() == expected
+
+
+HELPER_WITH_FEW_FILES = """
+import os, resource
+from zkbridge import ipc
+resource.setrlimit(resource.RLIMIT_NOFILE, (256, 1024))
+async def hold_connections():
+    for _ in range(700):
+        os.dup(1)
+ipc.run_until_terminated(hold_connections())
+"""
+
+
+def test_helper_process_can_hold_two_connections_per_phone() -> None:
+    subprocess.run([sys.executable, "-c", HELPER_WITH_FEW_FILES], check=True)
+
+
+def test_port_that_accepts_connections_is_taken_even_if_it_can_be_bound(monkeypatch: pytest.MonkeyPatch) -> None:
+    """On Linux, SO_REUSEPORT permits the second listener that SO_REUSEADDR permits on macOS."""
+    with socket.create_server(("127.0.0.1", 0), reuse_port=True) as other_server:
+        port = other_server.getsockname()[1]
+        monkeypatch.setattr(socket, "SO_REUSEADDR", socket.SO_REUSEPORT)
+        with listen_from("127.0.0.1", port) as listener:
+            assert listener.getsockname()[1] != port
+        with pytest.raises(OSError, match="in use"):
+            LoopbackServer(port, BaseHTTPRequestHandler)
+
+
+def test_loopback_server_does_not_look_up_its_name(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delattr(socket, "gethostbyaddr")
+    with LoopbackServer(0, BaseHTTPRequestHandler) as server:
+        assert server.port
 
 
 def test_lab_without_a_relay_blocks_exactly_the_scenarios_that_use_it() -> None:

@@ -21,7 +21,7 @@ import signal
 import threading
 import time
 from collections.abc import Iterable
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 from typing import Any
 
@@ -32,6 +32,7 @@ from zkbridge.lab.process_log import ProcessLogReader, ProcessLogWriter
 from zkbridge.lab.records import ProcessRecord
 from zkbridge.model.znode import parent_of
 from zkbridge.protocol.base import Hex
+from zkbridge.sockets import LoopbackServer
 
 HOST = "127.0.0.1"
 MAX_REQUEST_BYTES = 2_000
@@ -159,7 +160,7 @@ def main() -> None:
     while records := log_reader.read_new():
         storage.restore(records)
     log_reader.close()
-    server = ThreadingHTTPServer((HOST, options.port), build_handler(storage, credentials.read(options.identity)))
+    server = LoopbackServer(options.port, build_handler(storage, credentials.read(options.identity)))
     signal.signal(signal.SIGTERM, lambda *_: threading.Thread(target=server.shutdown).start())
     server.serve_forever(poll_interval=0.2)
     server.server_close()

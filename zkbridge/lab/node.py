@@ -37,7 +37,7 @@ import threading
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 from queue import Empty, SimpleQueue
 from typing import Any
@@ -59,6 +59,7 @@ from zkbridge.model.observations import format_hex
 from zkbridge.model.znode import join, name_of
 from zkbridge.protocol.base import Hex
 from zkbridge.protocol.znodes import get_sequence_number
+from zkbridge.sockets import LoopbackServer
 
 # If a worker does not respond to an announcement within this time, the leader sends it again later.
 ANNOUNCE_TIMEOUT_SECONDS = 1.0
@@ -91,8 +92,8 @@ class LeaderListener:
         self._secret = secret
         self._highest_token = -1
         self._lock = threading.Lock()
-        self._server = ThreadingHTTPServer(("127.0.0.1", 0), self._build_handler())
-        self.address = f"http://127.0.0.1:{self._server.server_port}"
+        self._server = LoopbackServer(0, self._build_handler())
+        self.address = f"http://127.0.0.1:{self._server.port}"
 
     def start(self, poll_interval_seconds: float = 0.5) -> None:
         """Serve on a background thread. `close` takes up to ``poll_interval_seconds`` to take effect."""

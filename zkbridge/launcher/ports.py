@@ -11,6 +11,7 @@ import threading
 from collections.abc import Mapping
 
 from zkbridge.common.clusters import ConfigError
+from zkbridge.sockets import accepts_connections
 
 # The ports for lab servers. They are below the kernel's ephemeral range, which starts at 32768 on Linux. Otherwise, an
 # outgoing connection could take the port of a killed server before that server restarts.
@@ -29,6 +30,8 @@ class NoFreePortError(Exception):
 
 def listen(host: str, port: int) -> socket.socket | None:
     """Return a listening socket, or None if the port is in use."""
+    if accepts_connections(host, port):
+        return None
     listener = socket.socket(socket.AF_INET6 if ":" in host else socket.AF_INET)
     listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
     try:

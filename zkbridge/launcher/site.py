@@ -32,6 +32,7 @@ from zkbridge.launcher.terminal import Terminal
 from zkbridge.model.observations import format_address
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.status import Status
+from zkbridge.sockets import get_local_host
 from zkbridge.storage.ownership import OwnerKind
 
 CONFIG_FILE = "clusters.json"
@@ -312,7 +313,7 @@ class Site(ABC):
             except BaseException:
                 await self.supervisor.remove("web")
                 raise
-        local_host = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(host, host)
+        local_host = get_local_host(host)
         await self.wait_for("web", lambda: readiness.serves_http(local_host, port, "/livez"), "the web process")
 
     def start_tracing_proxy(self, hosts: str, *options: str) -> list[str]:

@@ -87,7 +87,7 @@ def test_size_is_limited(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, limit:
 
 def test_server_accepts_only_loopback_host_headers() -> None:
     def get_status(*hosts: str) -> int:
-        connection = HTTPConnection("127.0.0.1", server.server_port)
+        connection = HTTPConnection("127.0.0.1", server.port)
         connection.putrequest("GET", "/", skip_host=True)
         for host in hosts:
             connection.putheader("Host", host)
@@ -98,7 +98,7 @@ def test_server_accepts_only_loopback_host_headers() -> None:
     with replay.create_server(b"page", 0) as server:
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
         try:
-            for host in (f"127.0.0.1:{server.server_port}", "localhost:9000", "LOCALHOST"):
+            for host in (f"127.0.0.1:{server.port}", "localhost:9000", "LOCALHOST"):
                 assert get_status(host) == 200
             for host in ("evil.example", "localhost.evil.example", "127.0.0.1:80@evil.example", ""):
                 assert get_status(host) == 400

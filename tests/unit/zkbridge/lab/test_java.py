@@ -7,7 +7,7 @@ import sys
 import tarfile
 import threading
 from collections.abc import Iterator
-from http.server import BaseHTTPRequestHandler, HTTPServer
+from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 
 import pytest
@@ -15,6 +15,7 @@ import pytest
 from tests.support.certificates import CertificateAuthority
 from zkbridge.lab import download, java
 from zkbridge.lab.system_packages import JAVA_PACKAGE, format_install_hint
+from zkbridge.sockets import LoopbackServer
 
 Environ = dict[str, str]
 
@@ -118,13 +119,13 @@ def responses(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[list[
             self.end_headers()
             self.wfile.write(bodies.get(response, archive))
 
-    with HTTPServer(("127.0.0.1", 0), Handler) as server:
+    with LoopbackServer(0, Handler) as server:
         authority = CertificateAuthority(tmp_path)
         server.socket = authority.server_context("127.0.0.1").wrap_socket(server.socket, server_side=True)
         monkeypatch.setenv("SSL_CERT_FILE", str(authority.ca))
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
         monkeypatch.setenv("no_proxy", "127.0.0.1")
-        urls = [f"https://127.0.0.1:{server.server_port}/{site}/zookeeper.tar.gz" for site in ("current", "archive")]
+        urls = [f"https://127.0.0.1:{server.port}/{site}/zookeeper.tar.gz" for site in ("current", "archive")]
         monkeypatch.setattr(download, "URLS", urls)
         monkeypatch.setattr(download, "SHA512", hashlib.sha512(archive).hexdigest())
         yield planned

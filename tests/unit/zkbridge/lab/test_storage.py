@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Iterator
-from http.server import ThreadingHTTPServer
 
 import msgspec
 import pytest
@@ -20,6 +19,7 @@ from zkbridge.lab.records import ProcessRecord
 from zkbridge.lab.variants import CHAIN, HERD
 from zkbridge.launcher.supervisor import Program
 from zkbridge.protocol.base import CommandError
+from zkbridge.sockets import LoopbackServer
 
 
 def encode_write(token: int, actor: str = "atlas", election: str = "/lab/election") -> bytes:
@@ -71,9 +71,9 @@ def test_malformed_write_is_rejected(body: bytes) -> None:
 @pytest.fixture
 def running_storage() -> Iterator[tuple[Storage, str]]:
     storage = Storage(lambda record: None)
-    server = ThreadingHTTPServer(("127.0.0.1", 0), build_handler(storage))
+    server = LoopbackServer(0, build_handler(storage))
     threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
-    yield storage, f"127.0.0.1:{server.server_port}"
+    yield storage, f"127.0.0.1:{server.port}"
     server.shutdown()
     server.server_close()
 
