@@ -194,7 +194,7 @@ export function renderClusterSwitcher(view: ViewState): TemplateResult | typeof 
       <span class="health-label" data-health=${health} role="img" aria-label="Health: ${health}"></span>${heading}
       ${icon("i-down")}
     </summary>
-    <nav aria-label="Clusters">
+    <nav aria-label="Clusters" tabindex="-1">
       ${view.clusters.map((cluster) => renderClusterLink(cluster, target, cluster.isCurrent ? health : cluster.health))}
       ${renderAllClustersLink(view)}
     </nav>

@@ -8,6 +8,10 @@ export function closeOnEscape(event: KeyboardEvent): void {
   details.querySelector("summary")?.focus();
 }
 
+/**
+ * The menu's content needs `tabindex="-1"`. Safari does not focus a clicked link, but its nearest focusable ancestor.
+ * Without one inside the menu, the menu would close before the click reaches the link.
+ */
 export function closeOnFocusOut(event: FocusEvent): void {
   const details = event.currentTarget as HTMLDetailsElement;
   if (!details.contains(event.relatedTarget as Node | null)) details.open = false;

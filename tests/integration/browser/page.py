@@ -57,6 +57,15 @@ class Response(NamedTuple):
         return self.status < 400
 
 
+# Safari does not focus a clicked link. The focus moves to the nearest focusable ancestor, or else leaves the element.
+SAFARI_FOCUS_SCRIPT = """() => addEventListener("mousedown", (event) => {
+    if (!event.target.closest("a")) return;
+    event.preventDefault();
+    const ancestor = event.target.closest("[tabindex]");
+    ancestor ? ancestor.focus() : document.activeElement.blur();
+})"""
+
+
 class Page:
     """One browser tab.
 
@@ -80,6 +89,14 @@ class Page:
         self.tab.on("dialog", self._on_dialog)
         self.tab.on("request", lambda request: self._check_url(request.url))
         self.tab.on("websocket", lambda socket: self._check_url(socket.url.replace("ws", "http", 1)))
+
+    def switch_cluster(self, title: str) -> None:
+        """Choose a cluster in the top bar, with Safari's rule for the focus, which is the strictest."""
+        self.tab.evaluate(SAFARI_FOCUS_SCRIPT)
+        if not self.find(".clusters[open]").count():
+            self.find(".clusters summary").click()
+        with self.tab.expect_navigation():
+            self.find(".clusters a", title).click()
 
     def _on_console(self, message: ConsoleMessage) -> None:
         if message.type not in ("error", "warning"):

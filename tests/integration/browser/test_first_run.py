@@ -88,7 +88,7 @@ def check_first_run(start_serve: Callable[[], Command], browser: Browser, direct
         colleague.fill({"Username": "ann", "Password": COLLEAGUE_PASSWORD})
         colleague.button("Sign in").click()
         open_znode(colleague, "/staged", "green")
-        choose_in_switcher(colleague, "Production EU")
+        colleague.switch_cluster("Production EU")
         open_znode(colleague, "/color", "blueberry")
         colleague.wait_until(
             "the history still names the author of the edit",
@@ -113,12 +113,6 @@ def try_connection(page: Page, fields: dict[str, str]) -> None:
     page.fill(fields)
     page.button("Connect", exact=True).click()
     expect(page.button("Connect anyway")).to_be_visible()
-
-
-def choose_in_switcher(page: Page, label: str) -> None:
-    page.find(".clusters summary").click()
-    with page.tab.expect_navigation():
-        page.find(".clusters a", label).click()
 
 
 def open_znode(page: Page, path: str, expected_data: str) -> None:

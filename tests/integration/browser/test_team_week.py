@@ -184,8 +184,7 @@ def set_up_email(week: Week) -> None:
     admin.find(".clusters summary").click()
     expect(admin.find(".clusters .cluster-state")).to_have_count(2)
     check_accessibility(admin)
-    with admin.tab.expect_navigation():
-        admin.find(".clusters a", "Production").click()
+    admin.switch_cluster("Production")
     admin.fill({"SMTP server": "127.0.0.1", "Port": str(mail.port), "Username": USER, "Password": MAIL_PASSWORD})
     admin.fill({"Sender": "zk@example.com", "Recipients": "550@example.com"})
     failure = admin.find("output[data-state=failed]")
