@@ -40,7 +40,7 @@ jobs:
     with:
       targets: >-
         ["test-all", "check", "docs", "test-long SUITE=compatibility", "test-long SUITE=newest-python",
-        "test-long SUITE=firefox", "test-long SUITE=release", "test-long SUITE=postgres", "test-long SUITE=deployment"]
+        "test-long SUITE=browsers", "test-long SUITE=release", "test-long SUITE=postgres", "test-long SUITE=deployment"]
 
   # course.html is not in SHA256SUMS, because publish.yml checks that list against the Python packages alone.
   course:

@@ -26,7 +26,7 @@ jobs:
         target: >-
           ${{ fromJSON(inputs.targets
           || '["test", "docs", "test-long SUITE=compatibility", "test-long SUITE=newest-python",
-          "test-long SUITE=firefox", "test-long SUITE=release"]') }}
+          "test-long SUITE=browsers", "test-long SUITE=release"]') }}
     # The Makefile installs Debian 12's packages of ZooKeeper, Chromium and Firefox. Ubuntu has the browsers only as snaps.
     container:
       image: python:3.11-bookworm

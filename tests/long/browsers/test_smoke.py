@@ -32,8 +32,8 @@ def demo(tmp_path: Path) -> Iterator[Demo]:
 @pytest.fixture
 def firefox(tmp_path: Path) -> Iterator[Firefox]:
     browser, driver = shutil.which("firefox-esr") or shutil.which("firefox"), shutil.which("geckodriver")
-    assert browser, "Firefox or geckodriver is missing. Run make test-long SUITE=firefox."
-    assert driver, "Firefox or geckodriver is missing. Run make test-long SUITE=firefox."
+    assert browser, "Firefox or geckodriver is missing. Run make test-long SUITE=browsers."
+    assert driver, "Firefox or geckodriver is missing. Run make test-long SUITE=browsers."
     options = FirefoxOptions()
     options.binary_location = browser
     options.enable_bidi = True
