@@ -231,8 +231,8 @@ NEEDS = venv java
 		--constraint .constraints.txt $(TEST_PACKAGES)
 	@touch $@
 
-SYSTEM_TOOLS = buildah chromium clickhouse curator curl firefox java javac jq kerberos maven nginx node openssl patroni pipx \
-	postgres prometheus redis ssh systemd
+SYSTEM_TOOLS = buildah chromium clickhouse curator curl firefox iproute2 java javac jq kerberos maven nginx node openssl \
+	patroni pipx postgres prometheus redis ssh systemd webkit
 $(SYSTEM_TOOLS:%=.venv/.%): .venv/.%: | .venv/pyvenv.cfg
 	@.ci/need $*
 	@touch $@

@@ -106,7 +106,7 @@ export class DialogHost extends AppComponent {
     if (changedWhileWaiting || !element?.isConnected) return;
     const isReplacement = topmost !== this.dialogsByElement.get(element);
     this.dialogsByElement.set(element, topmost);
-    if (!element.open) element.showModal();
+    if (!element.open) showModalAndKeepSelection(element);
     else if (isReplacement) {
       // The element is already open, but with a new dialog in it, so reset the scroll position and the focus.
       element.scrollTop = 0;
@@ -153,4 +153,14 @@ export class DialogHost extends AppComponent {
     // The backdrop is a pseudo-element, so a click on it targets the `<dialog>` itself.
     if (target === element && !element.querySelector("input, textarea, select")) this.services.dialogs.close();
   }
+}
+
+/** Opens a dialog. WebKit would otherwise move the caret to the start of the field that gets the focus. */
+function showModalAndKeepSelection(element: HTMLDialogElement): void {
+  const field = element.querySelector<HTMLInputElement>("input[autofocus], textarea[autofocus]");
+  // These are null for an input without text, such as a file input.
+  const start = field?.selectionStart ?? null;
+  const end = field?.selectionEnd ?? null;
+  element.showModal();
+  if (start !== null) field?.setSelectionRange(start, end);
 }

@@ -49,6 +49,9 @@ class Demo(ManagedService):
         """Run another management command against this demo, and return its output. ``typed`` is its standard input."""
         return manage(self.home, *arguments, stdin=typed)
 
+    def create_link(self, role: str) -> str:
+        return self._command.create_link(role)
+
     @property
     def run_dir(self) -> Path:
         return self._command.path
