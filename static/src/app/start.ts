@@ -31,6 +31,12 @@ export interface DataSource {
   recordingStartAt?: number;
 }
 
+/**
+ * Checks for the newest features that the application needs: `AbortSignal.any` (Safari 17.4, Chrome 116) and
+ * `@property` (Firefox 128). An older browser should keep the page's placeholder, which names these versions.
+ */
+export const isBrowserSupported = (): boolean => "any" in AbortSignal && "registerProperty" in CSS;
+
 /** Creates the application and connects it to its data source. */
 export function start(root: HTMLElement, source: DataSource): void {
   const theme = new ThemeSwitcher(document.documentElement);

@@ -1,11 +1,11 @@
 // The entry point of the live dashboard.
-import { start } from "../app/start";
+import { isBrowserSupported, start } from "../app/start";
 import { webSocketUrl } from "../api/urls";
 import { LiveSocket } from "../live/socket";
 import { ServerClock } from "../live/server_clock";
 
 const root = document.querySelector<HTMLElement>("#app");
-if (root) {
+if (root && isBrowserSupported()) {
   start(root, {
     socket: (events) => new LiveSocket(webSocketUrl(), events),
     clock: new ServerClock(),

@@ -11,4 +11,4 @@ if (csrfToken) {
   // secret that anyone could use, so remove it from the address bar.
   history.replaceState(null, "", clusterUrl("/phone"));
 }
-root?.append(new PhoneApp());
+root?.replaceChildren(new PhoneApp());

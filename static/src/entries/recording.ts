@@ -1,6 +1,6 @@
 // The entry point of a recording file: a standalone HTML page that replays embedded data without a backend.
 import { showCourse } from "../app/course";
-import { start } from "../app/start";
+import { isBrowserSupported, start } from "../app/start";
 import { formatTimestamp } from "../format/times";
 import { readCourse, RecordingFile } from "../playback/recording_file";
 
@@ -20,7 +20,7 @@ async function play(root: HTMLElement, data: Element): Promise<void> {
   if (course) return showCourse(root, course);
   const file = await RecordingFile.read(data.textContent ?? "");
   data.remove();
-  // If the file is truncated, the placeholder in recording.html stays visible. It asks the user to download it again.
+  // If the file is truncated, the placeholder in recording.html stays visible.
   if (!file) return;
   const { cluster, from, to, label, at: requestedStartAt, overview } = file.header;
   document.title = `${cluster}, recorded ${formatTimestamp(from)} · Zooscope`;
@@ -42,4 +42,4 @@ async function play(root: HTMLElement, data: Element): Promise<void> {
 
 const root = document.querySelector<HTMLElement>("#app");
 const data = document.querySelector("#recording");
-if (root && data) void play(root, data);
+if (root && data && isBrowserSupported()) void play(root, data);
