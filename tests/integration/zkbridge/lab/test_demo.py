@@ -13,6 +13,7 @@ import pytest
 
 from tests.integration.conftest import Factory
 from tests.support.cli import Command
+from tests.support.own_demo import run_demo
 from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.launcher.ports import free_ports
@@ -58,6 +59,20 @@ def test_demo_starts_and_respawns_its_helper_processes(run: Run) -> None:
     assert demo.finish(signal.SIGINT) == 0
     assert not any(read_start_time(pid) for pid in after.values())
     assert [path.name for path in demo.home.iterdir()] == [".lock"]
+
+
+def test_server_restarts_in_a_home_with_a_space_and_an_accent(tmp_path: Path) -> None:
+    """ZooKeeper rewrites its configuration file at the first start, so only the second shows that the path works."""
+    with run_demo(tmp_path / "Mes Téléchargements", servers=1, nodes=0) as demo:
+        first_pid = demo.command.running()["server-1"]
+        demo.post("servers/1/kill", force=True)
+        wait_for("the server is down", lambda: demo.topic("status")["state"] != "live")
+        demo.post("servers/1/start")
+        wait_for("the server is back", lambda: demo.topic("status")["state"] == "live")
+        assert demo.command.running()["server-1"] != first_pid
+        server_dir = Path((demo.command.path / "servers").read_text())
+        assert demo.command.finish(signal.SIGINT) == 0
+    assert not server_dir.exists()
 
 
 @pytest.mark.thorough
