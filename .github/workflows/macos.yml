@@ -1,4 +1,4 @@
-# Starts the demo as a student would, with a download of Apache's release. Until this job has a record of passing,
+# Runs the README's two commands as a student would, with a download of Apache's release. Until both jobs keep passing,
 # docs/reference/compatibility.md calls macOS and the download untested.
 name: macOS
 
@@ -36,3 +36,29 @@ jobs:
           done
           curl --fail --retry 10 http://localhost:8000/healthz
           .venv/bin/zooscope scenario kill-leader
+
+  # The runner's image has Google Chrome.
+  test:
+    runs-on: macos-15
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.15"
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: "21"
+      - run: make test
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: macos-test
+          path: |
+            build/test-report.xml
+            .venv/install-*.log
+          include-hidden-files: true
+          if-no-files-found: ignore

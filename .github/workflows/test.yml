@@ -27,12 +27,15 @@ jobs:
           ${{ fromJSON(inputs.targets
           || '["test", "docs", "test-long SUITE=compatibility", "test-long SUITE=newest-python",
           "test-long SUITE=browsers", "test-long SUITE=release"]') }}
-    # The Makefile installs Debian 12's packages of ZooKeeper, Chromium and Firefox. Ubuntu has the browsers only as snaps.
+    # The Makefile installs Debian 12's packages of ZooKeeper, Chromium, Firefox and WebKit. Ubuntu has Chromium and Firefox only as snaps.
     container:
       image: python:3.11-bookworm
       # --init reaps the servers that the tests kill. Buildah needs to mount file systems, and cannot keep its own
-      # overlay on the container's.
-      options: --init --shm-size 1g ${{ matrix.target == 'test-long SUITE=release' && '--privileged --volume /var/lib/containers --volume /tmp' || '' }}
+      # overlay on the container's. The suite macos-limits creates a network namespace.
+      options: >-
+        --init --shm-size 1g
+        ${{ matrix.target == 'test-long SUITE=release' && '--privileged --volume /var/lib/containers --volume /tmp' || '' }}
+        ${{ matrix.target == 'test-long SUITE=macos-limits' && '--privileged' || '' }}
     steps:
       - uses: actions/checkout@v5
         with:

@@ -7,6 +7,8 @@ import zlib
 from pathlib import Path
 from typing import NamedTuple
 
+import pytest
+
 LOG_HEADER = b"ZKLG" + struct.pack("!iq", 2, 0)
 SNAPSHOT_HEADER = b"ZKSN" + struct.pack("!iq", 2, -1)
 SESSION = 0x100_0000_0000_0007
@@ -115,6 +117,16 @@ def write_data_dir(data_dir: Path, files: dict[str, bytes]) -> Path:
     for name, content in files.items():
         (data_dir / "version-2" / name).write_bytes(content)
     return data_dir
+
+
+def skip_unless_any_file_name_is_allowed(directory: Path) -> None:
+    """Skip the test if the file system accepts only names in UTF-8, as that of macOS does."""
+    probe = directory / "\udcff"
+    try:
+        probe.touch()
+    except OSError:
+        pytest.skip("File names must be UTF-8 here.")
+    probe.unlink()
 
 
 def encode_log(*zxids: int) -> bytes:

@@ -241,7 +241,8 @@ class RunningEnsemble(ManagedService):
         """
         process = self.processes[server]
         process.send_signal(signal_number)
-        if signal_number == signal.SIGSTOP and process.returncode is None:
+        # macOS has waitid only since Python 3.13.
+        if signal_number == signal.SIGSTOP and process.returncode is None and hasattr(os, "waitid"):
             os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def kill(self, server: str) -> None:

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import resource
 from collections.abc import AsyncIterator
 from urllib.parse import urlsplit
+
+from zkbridge.sockets import raise_open_file_limit
 
 PARTIAL_REQUEST = b"GET / HTTP/1.1\r\nHost: 127"
 
@@ -14,8 +15,7 @@ PARTIAL_REQUEST = b"GET / HTTP/1.1\r\nHost: 127"
 @contextlib.asynccontextmanager
 async def unfinished_requests(origin: str, count: int, partial_request: bytes = PARTIAL_REQUEST) -> AsyncIterator[None]:
     """Open ``count`` connections that each send ``partial_request`` and then stall."""
-    _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
+    raise_open_file_limit()
     url = urlsplit(origin)
     writers: list[asyncio.StreamWriter] = []
     try:

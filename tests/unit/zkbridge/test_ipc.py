@@ -52,8 +52,8 @@ async def test_truncated_message_ends_the_stream(length: int) -> None:
         await ipc.receive(reader, DECODER)
 
 
-async def test_listener_replaces_a_stale_socket_and_survives_an_invalid_message(tmp_path: Path) -> None:
-    path = tmp_path / "s"
+async def test_listener_replaces_a_stale_socket_and_survives_an_invalid_message(socket_dir: Path) -> None:
+    path = socket_dir / "s"
     with socket.socket(socket.AF_UNIX) as stale:
         stale.bind(str(path))
     async with await ipc.listen(path, echo):

@@ -151,8 +151,9 @@ def test_bridge_requires_cluster_option_with_several_clusters(monkeypatch: pytes
 def test_unwritable_history_directory_is_rejected(directory: str, tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
     directory = directory.format(tmp_path=tmp_path)
-    reason = "no such file or directory" if directory.startswith("/proc") else "file exists"
-    accepted_reasons = (reason, "not a directory")
+    with pytest.raises(OSError) as refusal:  # On macOS, /proc is missing, and / is read-only.
+        Path(directory).mkdir(parents=True)
+    accepted_reasons = (str(refusal.value.strerror).lower(), "not a directory")
     error_message = get_config_error(zookeeper="zk", history_dir=directory)
     assert error_message.startswith("--history-dir: ")
     assert f"{directory}: " in error_message

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import tempfile
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator
 from pathlib import Path
 
 import pytest
@@ -15,10 +14,9 @@ from zkbridge.common.clusters import Cluster
 
 
 @pytest.fixture
-def socket_path() -> Iterator[Path]:
+def socket_path(socket_dir: Path) -> Path:
     """A path that is short enough for a Unix socket. Its parent directory has mode 0700."""
-    with tempfile.TemporaryDirectory(prefix="zs") as directory:
-        yield Path(directory) / "bridge.sock"
+    return socket_dir / "bridge.sock"
 
 
 @pytest_asyncio.fixture

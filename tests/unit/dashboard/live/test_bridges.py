@@ -9,9 +9,8 @@ import asyncio
 import contextlib
 import socket
 import ssl
-import tempfile
 import time
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator
 from datetime import timedelta
 from pathlib import Path
 
@@ -35,14 +34,14 @@ from zkbridge.protocol.frames import HEARTBEAT_TIMEOUT_SECONDS, Call, Hello, Res
 from zkbridge.runtime import server as server_module
 from zkbridge.runtime.server import ListenError, StreamServer
 from zkbridge.runtime.subscriptions import TopicCache
+from zkbridge.sockets import raise_open_file_limit
 
 pytestmark = pytest.mark.usefixtures("virtual_time")
 
 
 @pytest.fixture
-def directory() -> Iterator[Path]:
-    with tempfile.TemporaryDirectory(prefix="zs") as path:
-        yield Path(path)
+def directory(socket_dir: Path) -> Path:
+    return socket_dir
 
 
 @pytest.fixture
@@ -292,6 +291,7 @@ async def test_unfinished_handshakes_do_not_lock_out_web_process(
     directory: Path, authority: CertificateAuthority
 ) -> None:
     """The bridge closes the oldest unfinished handshakes, even if all connections come from the same address."""
+    raise_open_file_limit()  # This process holds both ends of each connection.
     (port,) = free_ports(1)
     bridges = issue_credentials(authority)
     server = await start_bridge(directory, "run", bridges, port)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import tempfile
 import time
 from collections.abc import AsyncIterator, Iterator
 from pathlib import Path
@@ -84,11 +83,10 @@ async def wait_for_redis_delivery(deployment: RedisDeployment) -> None:
 
 
 @pytest_asyncio.fixture
-async def deployment(redis: RedisServer) -> AsyncIterator[RedisDeployment]:
-    with tempfile.TemporaryDirectory(prefix="zs") as directory:
-        deployment = RedisDeployment(Path(directory), redis.address, 2)
-        yield deployment
-        await deployment.close()
+async def deployment(redis: RedisServer, socket_dir: Path) -> AsyncIterator[RedisDeployment]:
+    deployment = RedisDeployment(socket_dir, redis.address, 2)
+    yield deployment
+    await deployment.close()
 
 
 def all_show(browsers: list[FakeBrowser], number: int) -> bool:

@@ -36,6 +36,7 @@ from tests.support.data_files import (
     encode_snapshot,
     encode_znode,
     list_files,
+    skip_unless_any_file_name_is_allowed,
     write_data_dir,
 )
 from tests.unit.zkbridge.datadir.support import EMPTY_SNAPSHOT, Run, list_recovered
@@ -154,13 +155,16 @@ HOSTILE_FILES = {
     "operation count": lambda: ("log.2", LOG_HEADER + encode_record(2, 14, MAX_INT_BYTES)),
     "invalid path": lambda: ("log.2", LOG_HEADER + encode_create(2, "relative")),
     "unknown type": lambda: ("log.2", LOG_HEADER + encode_record(2, 99, b"")),
-    "control characters": lambda: ("log.2.\x1b[2J\udcff", b"text"),
+    "control characters": lambda: ("log.2.\x1b[2J", b"text"),
+    "name that is not UTF-8": lambda: ("log.2.\x1b[2J\udcff", b"text"),
 }
 
 
 @pytest.mark.parametrize("kind", HOSTILE_FILES)
 def test_malformed_file_is_reported_by_check_and_skipped_by_recover(kind: str, run: Run, tmp_path: Path) -> None:
     name, content = HOSTILE_FILES[kind]()
+    if not name.isascii():
+        skip_unless_any_file_name_is_allowed(tmp_path)
     data_dir = write_data_dir(tmp_path / "data", {"snapshot.0": EMPTY_SNAPSHOT, "log.1": encode_log(1), name: content})
     output = run("check", data_dir).output
     assert name.partition("\x1b")[0] in output

@@ -12,7 +12,7 @@ import msgspec
 import pytest
 
 from tests.support.cli import invoke
-from tests.support.data_files import encode_snapshot, write_data_dir
+from tests.support.data_files import encode_snapshot, skip_unless_any_file_name_is_allowed, write_data_dir
 from zkbridge.datadir.files import locate
 from zkbridge.datadir.offline.loader import Loader
 
@@ -40,6 +40,7 @@ def test_run_directory_is_not_created_inside_the_data_directory(
 
 
 def test_problem_is_json_encodable_if_file_name_is_not_utf8(tmp_path: Path) -> None:
+    skip_unless_any_file_name_is_allowed(tmp_path)
     write_data_dir(tmp_path, {"snapshot.0": encode_snapshot(), "log.1.\udcff": b"text"})
     loader = Loader(locate(tmp_path), max_memory_mb=1_000_000)
     loader.load_tree(preview_bytes=100)

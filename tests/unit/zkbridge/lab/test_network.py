@@ -52,8 +52,8 @@ def make_network(directory: Path) -> Network:
 
 
 @pytest.fixture
-async def relay(tmp_path: Path) -> AsyncIterator[FakeRelay]:
-    network = make_network(tmp_path)
+async def relay(socket_dir: Path) -> AsyncIterator[FakeRelay]:
+    network = make_network(socket_dir)
     relay = FakeRelay(network)
     async with await ipc.listen(network.socket, relay.handle_reload):
         yield relay
@@ -78,14 +78,14 @@ async def test_restarted_node_keeps_its_route_during_a_concurrent_reload(relay: 
     assert relay.routed_nodes == {"atlas", "boreas"}
 
 
-async def test_add_nodes_fails_if_the_relay_does_not_respond(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_add_nodes_fails_if_the_relay_does_not_respond(socket_dir: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("zkbridge.lab.network.RELAY_TIMEOUT_SECONDS", 0.05)
-    network = make_network(tmp_path)
+    network = make_network(socket_dir)
     with pytest.raises(RelayError, match="did not respond"):
         await network.add_nodes([1])
     assert network.nodes == set()
 
 
-async def test_try_reload_ignores_an_unresponsive_relay(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_try_reload_ignores_an_unresponsive_relay(socket_dir: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("zkbridge.lab.network.RELAY_TIMEOUT_SECONDS", 0.05)
-    await make_network(tmp_path).try_reload()
+    await make_network(socket_dir).try_reload()

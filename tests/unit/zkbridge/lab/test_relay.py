@@ -21,7 +21,7 @@ from tests.support.peer import SILENCE_SECONDS, Peer
 from tests.support.timeouts import TIMEOUT_SECONDS
 from tests.unit.zkbridge.zookeeper.wire import framed, reply_frame, request_frame
 from zkbridge.features.tracing.forwarding import MAX_BUFFERED_BYTES
-from zkbridge.lab import relay
+from zkbridge.lab import network, relay
 from zkbridge.lab.links import HOST, LinkState, RelayPlan, Route, link_key, node_address, peer_address
 from zkbridge.lab.relay import Relay, rewrite_election_address
 from zkbridge.launcher.ports import free_ports
@@ -82,6 +82,8 @@ class RelayHarness:
 
 @pytest.fixture
 async def harness(tmp_path: Path) -> AsyncIterator[RelayHarness]:
+    if not network.is_supported():
+        pytest.skip("The lab has no relay where 127.0.0.1 is the only loopback address.")
     harness = RelayHarness(tmp_path)
     await harness.open()
     yield harness

@@ -28,8 +28,7 @@ def test_start_time_is_stable_and_empty_after_exit() -> None:
         assert read_start_time(process.pid) == read_start_time(process.pid) != read_start_time(os.getpid())
     finally:
         process.kill()
-    os.waitid(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT)
-    assert read_start_time(process.pid) == "", "a zombie process must count as exited"
+    wait_for("the zombie process counts as exited", lambda: read_start_time(process.pid) == "")
     process.wait()
     assert read_start_time(process.pid) == ""
 

@@ -17,7 +17,7 @@ def status(**fields: object) -> dict[str, object]:
     return {"state": "live", "since": 1.0, "cluster": "demo", "epoch": 1, **fields}
 
 
-async def test_follow_status_applies_deltas_and_reconnects(tmp_path: Path) -> None:
+async def test_follow_status_applies_deltas_and_reconnects(socket_dir: Path) -> None:
     frames: list[Message] = [
         Hello("r", "demo", 1.0),
         Snapshot("status", 1, 1, status(state="connecting")),
@@ -31,7 +31,7 @@ async def test_follow_status_applies_deltas_and_reconnects(tmp_path: Path) -> No
         for frame in frames:
             await connection.send(msgspec.json.encode(frame), text=True)
 
-    path = str(tmp_path / "b.sock")
+    path = str(socket_dir / "b.sock")
     statuses = follow_status(path)
     first = asyncio.ensure_future(anext(statuses))
     await asyncio.sleep(0)

@@ -7,9 +7,8 @@ import base64
 import socket
 import stat
 import struct
-import tempfile
 import time
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
 
@@ -32,9 +31,8 @@ pytestmark = pytest.mark.usefixtures("virtual_time")
 
 
 @pytest.fixture
-def path() -> Iterator[Path]:
-    with tempfile.TemporaryDirectory(prefix="zs") as directory:
-        yield Path(directory) / "run" / "bridge.sock"
+def path(socket_dir: Path) -> Path:
+    return socket_dir / "run" / "bridge.sock"
 
 
 class ServerHarness:

@@ -40,12 +40,12 @@ class Harness:
 
 
 @pytest.fixture
-async def harness(tmp_path: Path) -> AsyncIterator[Harness]:
+async def harness(socket_dir: Path) -> AsyncIterator[Harness]:
     accepted: asyncio.Queue[Peer] = asyncio.Queue()
     async with await asyncio.start_server(lambda *streams: accepted.put_nowait(Peer(*streams)), HOST, 0) as server:
         listener = socket.create_server((HOST, 0))
         harness = Harness(TracingProxy([server.sockets[0].getsockname()]), listener.getsockname()[1], accepted)
-        task = asyncio.create_task(harness.proxy.serve(listener, tmp_path / "s"))
+        task = asyncio.create_task(harness.proxy.serve(listener, socket_dir / "s"))
         yield harness
         for peer in harness.peers:
             peer.writer.close()
