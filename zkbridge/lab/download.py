@@ -24,6 +24,8 @@ SHA512 = (
 TIMEOUT_SECONDS = 30
 CHUNK_BYTES = 65_536
 
+FAILURE_HINT = "Try again, or unpack a ZooKeeper release yourself and set ZOOKEEPER_HOME to its directory."
+
 
 def find_or_download(environ: Mapping[str, str] = os.environ) -> java.Java:
     """Locate Java and ZooKeeper. If there is no suitable ZooKeeper, download it, with progress on standard error.
@@ -42,16 +44,17 @@ def find_or_download(environ: Mapping[str, str] = os.environ) -> java.Java:
         if reason is None:
             return java.find(environ)
         failures.append(f"Cannot download {url}: {reason}.")
-    raise java.JavaMissingError(
-        " ".join(failures), "Try again, or unpack a ZooKeeper release yourself and set ZOOKEEPER_HOME to its directory."
-    )
+    raise java.JavaMissingError(" ".join(failures), FAILURE_HINT)
 
 
 def _try_install(url: str, home: Path) -> str | None:
     """Create ``home`` atomically, so that an interrupted run leaves no partial installation.
 
     Returns:
-        The reason for a failure, or None.
+        The reason why the download failed, or None.
+
+    Raises:
+        JavaMissingError: ``home`` cannot be written, so another site would not help.
     """
     # Imported late, because they are slow to load, and only the first run needs them.
     import pooch
@@ -95,7 +98,7 @@ def _try_install(url: str, home: Path) -> str | None:
     except ValueError:
         return "the file does not have the expected checksum, and was discarded"
     except OSError as error:
-        return f"{home} cannot be created ({error.strerror or error})"
+        raise java.JavaMissingError(f"Cannot create {home}: {error.strerror or error}.", FAILURE_HINT) from None
 
 
 def _unpack(archive: str, home: Path) -> None:

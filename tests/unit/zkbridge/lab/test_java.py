@@ -170,3 +170,8 @@ def test_unreachable_server_is_reported_with_the_alternative(environ: Environ, m
     monkeypatch.setattr(download, "URLS", ["http://127.0.0.1:1/zookeeper.tar.gz"])
     with pytest.raises(java.JavaMissingError, match=r"127\.0\.0\.1:1/.*ZOOKEEPER_HOME"):
         download.find_or_download(environ)
+
+
+def test_unwritable_cache_is_not_blamed_on_a_site(environ: Environ) -> None:
+    with pytest.raises(java.JavaMissingError, match="^Cannot create /dev/null/"):
+        download.find_or_download({**environ, "XDG_CACHE_HOME": "/dev/null"})
