@@ -11,4 +11,6 @@ if (csrfToken) {
   // secret that anyone could use, so remove it from the address bar.
   history.replaceState(null, "", clusterUrl("/phone"));
 }
-root?.replaceChildren(new PhoneApp());
+// An old phone keeps the page's placeholder. Requests need `AbortSignal.timeout` (iOS 16.0), and the modules above need
+// lookbehinds in regular expressions (iOS 16.4). Pass no `signal` to a request: `AbortSignal.any` needs iOS 17.4.
+if ("timeout" in AbortSignal) root?.replaceChildren(new PhoneApp());

@@ -16,7 +16,7 @@ def test_browser_without_a_needed_feature_is_told_the_oldest_versions(operator: 
     expect(operator.find(".placeholder-notice", "Safari 17.4")).to_be_visible()
 
 
-def test_phone_that_cannot_run_the_script_is_told_the_oldest_versions(viewer: Page) -> None:
-    viewer.tab.route("**/phone-*.js", lambda route: route.fulfill(content_type="text/javascript", body=""))
+def test_phone_without_a_needed_feature_is_told_the_oldest_versions(viewer: Page) -> None:
+    viewer.tab.add_init_script("delete AbortSignal.timeout")
     viewer.tab.goto(f"{viewer.base_url}/phone")
     expect(viewer.find(".placeholder-notice", "iOS 16.4")).to_be_visible()
