@@ -8,6 +8,7 @@ import secrets
 import signal
 import tempfile
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 import django.conf
@@ -16,6 +17,7 @@ from hypothesis import HealthCheck, settings
 
 from tests.support.hung_waits import explain_timeout
 from zkbridge.launcher.ports import DEFAULT_PORT_RANGE, PORT_RANGE_VARIABLE
+from zkbridge.launcher.run_dir import suits_zookeeper
 
 # The number of examples that each Hypothesis test tries, unless it sets its own. ``-m ""`` selects the thorough number.
 QUICK_EXAMPLE_COUNT = 40
@@ -65,7 +67,7 @@ def pytest_configure(config: pytest.Config) -> None:
     settings.load_profile("zooscope")
 
     # The tests' servers keep their files in ``tmp_path``, and ZooKeeper cannot start in a path with a letter such as é.
-    if not os.path.realpath(tempfile.gettempdir()).isascii():
+    if not suits_zookeeper(Path(tempfile.gettempdir())):
         os.environ["TMPDIR"] = tempfile.tempdir = "/tmp"
 
     # By default, the garbage collector takes a tenth of the time, mostly to scan modules and collected tests.

@@ -65,6 +65,7 @@ class EnsemblePlan(msgspec.Struct, frozen=True):
     """The ports, directories and settings of an ensemble's servers.
 
     ``ports[i]`` belongs to server ``i + 1``, and the files of server N are in ``directory/server-N``.
+    ``directory`` must pass `zkbridge.launcher.run_dir.suits_zookeeper`.
     """
 
     directory: Path
@@ -182,7 +183,7 @@ def format_zoo_cfg(ensemble: EnsemblePlan, number: int, specs: Mapping[int, str]
         "tickTime": ensemble.tick_ms,
         "initLimit": 10,
         "syncLimit": 4,
-        "dataDir": _escape_path(ensemble.server_dir(number) / "data"),
+        "dataDir": ensemble.server_dir(number) / "data",
         # Remove the default limit of 60 connections per IP address, because all lab clients share one address.
         "maxClientCnxns": 0,
         # Skip fsync. The data still survives a process crash, which is enough for a lab.
@@ -207,14 +208,6 @@ def format_zoo_cfg(ensemble: EnsemblePlan, number: int, specs: Mapping[int, str]
     member_specs = ensemble.specs() if specs is None else specs
     settings |= {f"server.{member_number}": spec for member_number, spec in member_specs.items()}
     return "".join(f"{key}={value}\n" for key, value in settings.items())
-
-
-def _escape_path(path: Path) -> str:
-    """Escape a path for a Java properties file."""
-    text = str(path)
-    if any(ord(character) < 32 for character in text):
-        raise ValueError(f"A lab cannot run in {text!r}: the path contains a control character.")
-    return text.replace("\\", "\\\\")
 
 
 # Matches 'server.ID=peer address;client address', and captures the ID and the text after '='.

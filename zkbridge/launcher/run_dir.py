@@ -169,8 +169,7 @@ def signal_processes(
 
 # Operating systems limit the path of a Unix socket to between 104 and 108 bytes.
 MAX_SOCKET_PATH_BYTES = 100
-# This leaves room for "/zooscope-12345678/supervisor.sock".
-MAX_TEMPORARY_ROOT_BYTES = MAX_SOCKET_PATH_BYTES - 34
+MAX_TEMPORARY_ROOT_BYTES = MAX_SOCKET_PATH_BYTES - len("/zooscope-12345678/supervisor.sock")
 
 # Matches the names of run directories. Others can have a lock file too, such as a cluster's under a ``history_dir``.
 RUN_GLOB = f"*-{'[0-9]' * 8}-{'[0-9]' * 6}-{'[0-9a-f]' * 4}"
@@ -213,7 +212,7 @@ class RunDirectory:
 
     def create_server_dir(self) -> Path:
         """Return a directory in which ZooKeeper servers can keep their files until the run ends."""
-        return self.path if _suits_zookeeper(self.path) else self._create_temporary_dir("servers")
+        return self.path if suits_zookeeper(self.path) else self._create_temporary_dir("servers")
 
     def _create_temporary_dir(self, purpose: str) -> Path:
         directory = tempfile.mkdtemp(prefix="zooscope-", dir=find_temporary_root())
@@ -260,17 +259,17 @@ class RunDirectory:
 def find_temporary_root() -> Path:
     """Return the system's temporary directory, or /tmp if its path does not suit ZooKeeper or Unix sockets."""
     root = Path(tempfile.gettempdir())
-    return root if _suits_zookeeper(root) and len(os.fsencode(root)) <= MAX_TEMPORARY_ROOT_BYTES else Path("/tmp")
+    return root if suits_zookeeper(root) and len(os.fsencode(root)) <= MAX_TEMPORARY_ROOT_BYTES else Path("/tmp")
 
 
-def _suits_zookeeper(path: Path) -> bool:
+def suits_zookeeper(path: Path) -> bool:
     """Return whether a server with its files in ``path`` can start more than once.
 
     ZooKeeper reads zoo.cfg as a Java properties file, in Latin-1 and with backslash escapes. It then rewrites the file
     as plain UTF-8, and resolves symbolic links (``QuorumPeerConfig.editStaticConfig``). So neither escaping nor a link
     would help with a letter such as é.
     """
-    return all(text.isascii() and "\\" not in text for text in (str(path), str(path.resolve())))
+    return all(text.isascii() and text.isprintable() and "\\" not in text for text in (str(path), str(path.resolve())))
 
 
 def create(home: Path, kind: str) -> tuple[RunDirectory, list[ProcessIdentity]]:

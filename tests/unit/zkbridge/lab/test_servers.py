@@ -81,8 +81,3 @@ def test_server_command_uses_the_generated_config_files(tmp_path: Path) -> None:
         assert command[0] == "/bin/java"
         assert Path(command[-1]).read_text() == format_zoo_cfg(ensemble, number)
         assert (Path(read_settings(ensemble, number)["dataDir"]) / "myid").read_text().strip() == str(number)
-
-
-def test_directory_with_a_newline_is_rejected(tmp_path: Path) -> None:
-    with pytest.raises(ValueError, match="control character"):
-        format_zoo_cfg(plan_ensemble(tmp_path / "a\nadmin.serverAddress=0.0.0.0", 1), 1)

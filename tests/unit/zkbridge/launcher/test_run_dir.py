@@ -159,6 +159,11 @@ def test_servers_get_a_plain_ascii_path_that_is_removed_with_the_run(
     assert not servers.exists()
 
 
+def test_path_that_could_add_a_line_to_zoo_cfg_is_unsuitable() -> None:
+    assert run_dir.suits_zookeeper(Path("/with space"))
+    assert not run_dir.suits_zookeeper(Path("/a\nadmin.serverAddress=0.0.0.0"))
+
+
 def test_persistent_state_is_exclusive_and_outlives_the_run(tmp_path: Path) -> None:
     first, _ = run_dir.create(tmp_path, "serve")
     first.use_persistent_state()
