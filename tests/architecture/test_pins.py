@@ -40,8 +40,8 @@ def test_installed_dependencies_are_pinned() -> None:
         *pyproject["dependency-groups"].values(),
     ]
     declared = [entry for group in groups for entry in group if isinstance(entry, str)]
+    assert {"django", "sqlparse", "psycopg-pool"} <= find_installed_dependencies(declared)
     # The pins add the tools that only the Makefile names.
     installed = find_installed_dependencies([*declared, *pins])
-    assert {"django", "sqlparse", "psycopg-pool"} <= installed
     unpinned = installed - {canonicalize_name(Requirement(pin).name) for pin in pins}
     assert not unpinned, "Run make pin."

@@ -9,7 +9,7 @@ import json
 import re
 import threading
 from collections.abc import Iterator
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
 from urllib.parse import urlencode, urlsplit
 from urllib.request import Request
 
@@ -18,13 +18,14 @@ from playwright.sync_api import expect
 
 from tests.integration.browser.page import Page
 from tests.support.fetching import fetch
+from zkbridge.sockets import LoopbackServer
 
 
-class CookieCapturingServer(ThreadingHTTPServer):
+class CookieCapturingServer(LoopbackServer):
     """Record the most recent Cookie header."""
 
     def __init__(self) -> None:
-        super().__init__(("127.0.0.1", 0), _Handler)
+        super().__init__(0, _Handler)
         self.cookies = ""
 
 
@@ -66,7 +67,7 @@ def test_cookies_leaked_to_another_port_do_not_authorize_writes(
 ) -> None:
     operator.open()
     tab = operator.tab.context.new_page()
-    tab.goto(f"http://127.0.0.1:{other_server.server_port}{urlsplit(operator.base_url).path}/")
+    tab.goto(f"http://127.0.0.1:{other_server.port}{urlsplit(operator.base_url).path}/")
     assert "zooscope_" in other_server.cookies
     assert tab.evaluate("localStorage.length") == 0
     responses = "".join(

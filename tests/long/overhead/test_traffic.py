@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import fcntl
-import resource
 import signal
 import socket
 import struct
@@ -16,6 +15,7 @@ from tests.long.overhead.measured_zooscope import MeasuredZooscope
 from tests.support.measured_ensemble import MeasuredEnsemble
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.lab.servers import HOST
+from zkbridge.sockets import raise_open_file_limit
 
 # The most that Zooscope may receive in each test.
 MAX_PAUSES_MB = 13.4
@@ -78,8 +78,7 @@ def open_idle_session(port: int) -> socket.socket:
 
 
 def test_polls_of_many_idle_clients_are_cheap(tmp_path: Path) -> None:
-    _, max_files = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (max_files, max_files))
+    raise_open_file_limit()
     with MeasuredEnsemble(tmp_path, {"/members": b""}) as ensemble, contextlib.ExitStack() as sessions:
         with ensemble.unharmed_by("control, clients without Zooscope"):
             for ports in ensemble.plan.ports * 1_000:

@@ -7,10 +7,11 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import resource
 import socket
 import ssl
 import time
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterator
 from datetime import timedelta
 from pathlib import Path
 
@@ -40,13 +41,8 @@ pytestmark = pytest.mark.usefixtures("virtual_time")
 
 
 @pytest.fixture
-def directory(socket_dir: Path) -> Path:
-    return socket_dir
-
-
-@pytest.fixture
-def authority(directory: Path) -> CertificateAuthority:
-    return CertificateAuthority(directory / "certificates")
+def authority(socket_dir: Path) -> CertificateAuthority:
+    return CertificateAuthority(socket_dir / "certificates")
 
 
 def issue_credentials(authority: CertificateAuthority, name: str = "host", **options: timedelta) -> Bridges:
@@ -61,7 +57,7 @@ def make_cluster(bridges: Bridges, *ports: int) -> Cluster:
 
 
 async def start_bridge(
-    directory: Path, run: str, bridges: Bridges, port: int, clock_lag_seconds: float = 0
+    socket_dir: Path, run: str, bridges: Bridges, port: int, clock_lag_seconds: float = 0
 ) -> StreamServer:
     """Start a bridge whose clock is ``clock_lag_seconds`` behind."""
     source = FakeTopicSource()
@@ -75,7 +71,7 @@ async def start_bridge(
 
     listening = Bridges(bridges.ca, bridges.certificate, bridges.key, f"127.0.0.1:{port}")
     server = StreamServer(
-        directory / run / "bridge.sock",
+        socket_dir / run / "bridge.sock",
         TopicCache(source),
         hello=lambda: Hello(run, "here", clock()),
         session_generation=lambda: 1,
@@ -89,11 +85,11 @@ async def start_bridge(
 
 @pytest_asyncio.fixture
 async def hub_and_servers(
-    directory: Path, authority: CertificateAuthority
+    socket_dir: Path, authority: CertificateAuthority
 ) -> AsyncIterator[tuple[Hub, list[StreamServer]]]:
     ports = free_ports(2)
     bridges = issue_credentials(authority)
-    servers = [await start_bridge(directory, f"run-{port}", bridges, port) for port in ports]
+    servers = [await start_bridge(socket_dir, f"run-{port}", bridges, port) for port in ports]
     hub = Hub(make_cluster(bridges, *ports))
     hub.start()
     yield hub, servers
@@ -122,12 +118,12 @@ async def test_failover_is_invisible_to_browsers(
 
 
 async def test_all_hubs_choose_the_bridge_that_has_been_responsive_longest(
-    directory: Path, authority: CertificateAuthority
+    socket_dir: Path, authority: CertificateAuthority
 ) -> None:
     """The hubs must agree even if one starts after a bridge has restarted, or if the chosen bridge pauses."""
     ports = free_ports(2)
     bridges = issue_credentials(authority)
-    first, second = [await start_bridge(directory, f"run-{port}", bridges, port) for port in ports]
+    first, second = [await start_bridge(socket_dir, f"run-{port}", bridges, port) for port in ports]
     hubs = [Hub(make_cluster(bridges, *ports)) for _ in range(2)]
 
     def all_use(run: str) -> bool:
@@ -137,7 +133,7 @@ async def test_all_hubs_choose_the_bridge_that_has_been_responsive_longest(
     await wait_until("the first bridge is used", lambda: hubs[0].run_id == f"run-{ports[0]}")
     await first.close()
     await wait_until("the second bridge is used", lambda: hubs[0].run_id == f"run-{ports[1]}")
-    first = await start_bridge(directory, "restarted", bridges, ports[0])
+    first = await start_bridge(socket_dir, "restarted", bridges, ports[0])
     hubs[1].start()
     await wait_until("all hubs use the second bridge", lambda: all_use(f"run-{ports[1]}"))
     second._last_tick_ms -= HEARTBEAT_TIMEOUT_SECONDS * 1000 + 1  # Simulate a paused process.
@@ -150,7 +146,7 @@ async def test_all_hubs_choose_the_bridge_that_has_been_responsive_longest(
 
 
 async def test_new_bridge_does_not_take_over_despite_clock_skew(
-    directory: Path, authority: CertificateAuthority
+    socket_dir: Path, authority: CertificateAuthority
 ) -> None:
     """The new bridge's clock is behind, so it appears to have been running longer than the first bridge.
 
@@ -158,9 +154,9 @@ async def test_new_bridge_does_not_take_over_despite_clock_skew(
     """
     ports = free_ports(2)
     bridges = issue_credentials(authority)
-    first = await start_bridge(directory, "first", bridges, ports[0])
+    first = await start_bridge(socket_dir, "first", bridges, ports[0])
     first._responsive_since -= bridge_connection.PROBATION_MS  # Simulate an earlier start.
-    second = await start_bridge(directory, "second", bridges, ports[1], clock_lag_seconds=3_600)
+    second = await start_bridge(socket_dir, "second", bridges, ports[1], clock_lag_seconds=3_600)
     hub = Hub(make_cluster(bridges, *ports))
     hub.start()
     await wait_until("both bridges are up", lambda: [*hub.get_bridge_addresses().values()] == ["up", "up"])
@@ -209,7 +205,7 @@ async def test_standby_bridge_failure_is_reported(
 
 
 async def test_hub_skips_bridges_that_accept_connections_but_hang(
-    directory: Path, authority: CertificateAuthority
+    socket_dir: Path, authority: CertificateAuthority
 ) -> None:
     """After the only responsive bridge stops, the hub must report its bridge state as down."""
     ports = free_ports(3)
@@ -220,7 +216,7 @@ async def test_hub_skips_bridges_that_accept_connections_but_hang(
 
     async with serve(hang, "127.0.0.1", ports[0], ssl=server_module.create_tls_context(bridges)):
         with socket.create_server(("127.0.0.1", ports[1])):
-            last = await start_bridge(directory, "run", bridges, ports[2])
+            last = await start_bridge(socket_dir, "run", bridges, ports[2])
             hub = Hub(make_cluster(bridges, *ports))
             hub.start()
             await wait_until("the last bridge is up", lambda: hub.get_bridge_state() == "up")
@@ -229,11 +225,11 @@ async def test_hub_skips_bridges_that_accept_connections_but_hang(
             await hub.stop()
 
 
-async def test_ca_without_key_usage_is_rejected_with_a_hint(directory: Path, caplog: pytest.LogCaptureFixture) -> None:
+async def test_ca_without_key_usage_is_rejected_with_a_hint(socket_dir: Path, caplog: pytest.LogCaptureFixture) -> None:
     """A plain ``openssl req -x509`` creates such a CA. Python before 3.13 would accept it."""
-    credentials = issue_credentials(CertificateAuthority(directory / "plain", has_key_usage=False))
+    credentials = issue_credentials(CertificateAuthority(socket_dir / "plain", has_key_usage=False))
     (port,) = free_ports(1)
-    server = await start_bridge(directory, "run", credentials, port)
+    server = await start_bridge(socket_dir, "run", credentials, port)
     hub = Hub(make_cluster(credentials, port))
     hub.start()
     await wait_until("the reason is logged", lambda: "key usage" in caplog.text and "high-availability" in caplog.text)
@@ -252,7 +248,7 @@ async def test_ca_without_key_usage_is_rejected_with_a_hint(directory: Path, cap
     ],
 )
 async def test_client_without_valid_certificate_is_rejected(
-    directory: Path,
+    socket_dir: Path,
     authority: CertificateAuthority,
     caplog: pytest.LogCaptureFixture,
     client: str,
@@ -262,8 +258,8 @@ async def test_client_without_valid_certificate_is_rejected(
     """The client receives no data from the bridge, and the reason for the rejection is logged."""
     server_module._log_rejection.cache_clear()
     (port,) = free_ports(1)
-    server = await start_bridge(directory, "run", issue_credentials(authority), port)
-    untrusted = issue_credentials(CertificateAuthority(directory / "others", "others"), "stranger")
+    server = await start_bridge(socket_dir, "run", issue_credentials(authority), port)
+    untrusted = issue_credentials(CertificateAuthority(socket_dir / "others", "others"), "stranger")
     if client == "no-certificate":
         reader, writer = await asyncio.open_connection(
             "127.0.0.1", port, ssl=ssl.create_default_context(cafile=authority.ca)
@@ -287,14 +283,23 @@ async def test_client_without_valid_certificate_is_rejected(
     await server.close()
 
 
+@pytest.fixture
+def many_open_files() -> Iterator[None]:
+    """Restore the limit afterward, so that the suite macos-limits still imposes it on later tests."""
+    limits = resource.getrlimit(resource.RLIMIT_NOFILE)
+    raise_open_file_limit()
+    yield
+    resource.setrlimit(resource.RLIMIT_NOFILE, limits)
+
+
+@pytest.mark.usefixtures("many_open_files")
 async def test_unfinished_handshakes_do_not_lock_out_web_process(
-    directory: Path, authority: CertificateAuthority
+    socket_dir: Path, authority: CertificateAuthority
 ) -> None:
     """The bridge closes the oldest unfinished handshakes, even if all connections come from the same address."""
-    raise_open_file_limit()  # This process holds both ends of each connection.
     (port,) = free_ports(1)
     bridges = issue_credentials(authority)
-    server = await start_bridge(directory, "run", bridges, port)
+    server = await start_bridge(socket_dir, "run", bridges, port)
     hubs = [Hub(make_cluster(bridges, port)) for _ in range(2)]
     idle_clients: list[tuple[asyncio.StreamReader, asyncio.StreamWriter]] = []
 
@@ -323,9 +328,9 @@ async def test_unfinished_handshakes_do_not_lock_out_web_process(
         await server.close()
 
 
-async def test_bridge_reloads_renewed_certificate(directory: Path, authority: CertificateAuthority) -> None:
+async def test_bridge_reloads_renewed_certificate(socket_dir: Path, authority: CertificateAuthority) -> None:
     (port,) = free_ports(1)
-    server = await start_bridge(directory, "run", issue_credentials(authority, lifetime=timedelta(days=-1)), port)
+    server = await start_bridge(socket_dir, "run", issue_credentials(authority, lifetime=timedelta(days=-1)), port)
     hub = Hub(make_cluster(issue_credentials(authority), port))  # This overwrites the bridge's expired certificate.
     hub.start()
     await wait_until("the hub is connected", lambda: hub.get_bridge_state() == "up")
@@ -333,22 +338,22 @@ async def test_bridge_reloads_renewed_certificate(directory: Path, authority: Ce
     await server.close()
 
 
-async def test_listen_error_names_the_cause(directory: Path, authority: CertificateAuthority) -> None:
+async def test_listen_error_names_the_cause(socket_dir: Path, authority: CertificateAuthority) -> None:
     (port,) = free_ports(1)
     bridges = issue_credentials(authority)
-    server = await start_bridge(directory, "one", bridges, port)
+    server = await start_bridge(socket_dir, "one", bridges, port)
     with pytest.raises(ListenError, match=rf"127\.0\.0\.1:{port}: .*'listen'"):
-        await start_bridge(directory, "two", bridges, port)
+        await start_bridge(socket_dir, "two", bridges, port)
     await server.close()
     with pytest.raises(ListenError, match=r"nothing\.pem .*No such file"):
-        await start_bridge(directory, "three", Bridges("nothing.pem", bridges.certificate, bridges.key), port)
+        await start_bridge(socket_dir, "three", Bridges("nothing.pem", bridges.certificate, bridges.key), port)
 
 
 async def test_hub_logs_unusable_key_file(
-    directory: Path, authority: CertificateAuthority, caplog: pytest.LogCaptureFixture
+    socket_dir: Path, authority: CertificateAuthority, caplog: pytest.LogCaptureFixture
 ) -> None:
     valid = issue_credentials(authority)
-    invalid_file = directory / "text.pem"
+    invalid_file = socket_dir / "text.pem"
     invalid_file.write_text("no certificate")
     hubs = [
         Hub(make_cluster(Bridges(valid.ca, valid.certificate, str(file)), 1)) for file in ("/nothing.pem", invalid_file)
@@ -364,10 +369,10 @@ async def test_hub_logs_unusable_key_file(
         await hub.stop()
 
 
-async def test_viewer_count_includes_all_web_processes(directory: Path, authority: CertificateAuthority) -> None:
+async def test_viewer_count_includes_all_web_processes(socket_dir: Path, authority: CertificateAuthority) -> None:
     (port,) = free_ports(1)
     bridges = issue_credentials(authority)
-    server = await start_bridge(directory, "run", bridges, port)
+    server = await start_bridge(socket_dir, "run", bridges, port)
     hubs = [Hub(make_cluster(bridges, port)) for _ in range(2)]
     browsers = [FakeBrowser() for _ in range(3)]
     for hub, browser in zip((hubs[0], *hubs), browsers, strict=False):
