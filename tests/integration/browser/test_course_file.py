@@ -15,6 +15,7 @@ def test_reader_predicts_and_steps_through_a_recorded_scenario(chromium: Browser
         expect(tab.locator(".course-notice")).to_contain_text("zooscope demo")
         tab.get_by_role("button", name="Start:").click()
         steps = course.steps["single-point"]
+        expect(tab.locator(".player-position")).to_have_text(f"Step 1 of {len(steps)}")
         for _ in range(3):
             tab.keyboard.press("ArrowRight")
         tab.reload()
