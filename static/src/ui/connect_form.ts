@@ -127,6 +127,13 @@ function showChosenService(form: HTMLFormElement): void {
   const update = (): void =>
     container.replaceChildren(...groups.filter(({ dataset }) => dataset["service"] === choice.value));
   choice.addEventListener("change", update);
+  // A pager should wake someone only for a critical problem. A severity that the user has chosen stays.
+  const severity = form.querySelector<HTMLSelectElement>("[name=severity]");
+  const proposeSeverity = (): void => {
+    if (severity) severity.value = choice.value === "pagerduty" ? "critical" : "warning";
+  };
+  choice.addEventListener("change", proposeSeverity);
+  severity?.addEventListener("change", () => choice.removeEventListener("change", proposeSeverity));
   // After going back to the page, the browser restores the choice without a change event.
   addEventListener("pageshow", () => container.querySelector(`[data-service=${choice.value}]`) ?? update());
   update();

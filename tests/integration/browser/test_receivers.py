@@ -82,6 +82,15 @@ def add_and_test(page: Page, expected_state: str) -> str:
     return output.inner_text()
 
 
+def test_form_proposes_critical_for_pagerduty_unless_a_severity_was_chosen(page: Page) -> None:
+    service, severity = page.find("[name=service]"), page.find("[name=severity]")
+    service.select_option("pagerduty")
+    expect(severity).to_have_value("critical")
+    severity.select_option("advice")
+    service.select_option("slack")
+    expect(severity).to_have_value("advice")
+
+
 @pytest.mark.parametrize("encryption", ["starttls", "ssl"])
 def test_email_arrives_with_a_login_that_has_special_characters(
     page: Page, authority: CertificateAuthority, encryption: Encryption

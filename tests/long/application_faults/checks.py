@@ -18,6 +18,7 @@ ELECTION_SECONDS = 10
 PATRONI_SWITCHOVER_SECONDS = 60
 PENDING_SECONDS = 15
 UPDATE_INTERVAL_SECONDS = 60
+KEEP_FIRING_SECONDS = 120
 # A session expires at the next tick (2 s), a critical status must settle (4 s), the checks run once a second, and the
 # probe gives a write 3 s.
 TOLERANCE_SECONDS = 10
@@ -155,18 +156,22 @@ def check_alarms(record: ApplicationRecord) -> Iterator[Violation]:
 
 def check_updates(record: ApplicationRecord) -> Iterator[Violation]:
     """An alert is repeated at the same severity only while a fault lasts, and at most once a minute."""
-    severities: dict[str, str] = {}
-    updated_at: dict[str, float] = {}
+    # By open alert, when it was last updated. Each severity is an alert of its own.
+    updated_at: dict[tuple[str, str], float] = {}
     for sent in record.notifications:
-        if sent.state != "firing" or sent.problem.subject != record.path:
+        alert = (sent.incident, sent.problem.severity)
+        if sent.problem.subject != record.path:
             continue
-        if severities.get(sent.incident) == sent.problem.severity:
-            is_due = sent.at - updated_at.get(sent.incident, 0) >= UPDATE_INTERVAL_SECONDS - 1
+        if sent.state != "firing":
+            updated_at.pop(alert, None)
+        elif alert not in updated_at:
+            updated_at[alert] = 0
+        else:
+            is_due = sent.at - updated_at[alert] >= UPDATE_INTERVAL_SECONDS - 1
             earliest = sent.at - record.session_timeout - PENDING_SECONDS - TOLERANCE_SECONDS
             if not (is_due and any(injection.period.overlaps(earliest, sent.at) for injection in record.injections)):
                 yield Violation(sent.at, "duplicate", "update", f"The webhook got {sent.message!r} without a reason.")
-            updated_at[sent.incident] = sent.at
-        severities[sent.incident] = sent.problem.severity
+            updated_at[alert] = sent.at
 
 
 def check_snapshot(record: ApplicationRecord, snapshot: Snapshot) -> Iterator[Violation]:
@@ -200,8 +205,7 @@ def _check_resolution(record: ApplicationRecord, snapshot: Snapshot) -> Iterator
     for problem in snapshot.shown.problems:
         if not problem.endswith(UNSTABLE_LEADER_SUFFIX):
             yield Violation(snapshot.at, "false", "recovery", f"{problem} is still open after the recovery.")
-    sent = [notification for notification in record.notifications if notification.at <= snapshot.at]
-    critical = {notification.incident for notification in sent if _is_critical(record, notification.problem)}
-    for incident, last in {notification.incident: notification for notification in sent}.items():
-        if incident in critical and last.state != "resolved":
+    sent = [item for item in record.notifications if item.at <= snapshot.at and _is_critical(record, item.problem)]
+    for last in {notification.incident: notification for notification in sent}.values():
+        if last.state != "resolved":
             yield Violation(snapshot.at, "missed", "recovery", f"No resolution was sent for {last.message!r}.")

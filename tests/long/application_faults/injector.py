@@ -14,7 +14,7 @@ from pathlib import Path
 
 import msgspec
 
-from tests.long.application_faults.checks import check_snapshot, find_violations
+from tests.long.application_faults.checks import KEEP_FIRING_SECONDS, check_snapshot, find_violations
 from tests.long.application_faults.clusters import CLUSTERS, Cluster, poll
 from tests.long.application_faults.record import ApplicationRecord, Shown, Snapshot, Term
 from tests.long.faults.ensemble import DIRECT_HOST, Ensemble
@@ -150,7 +150,8 @@ class Injector:
                 record.notifications = self._zooscope.read_notifications()
                 snapshot = Snapshot(time.time(), is_recovered, actual, shown)
                 checks = {violation.check for violation in check_snapshot(record, snapshot)}
-                timeout = REACTION_TIMEOUT_SECONDS if "recovery" in checks else AGREEMENT_TIMEOUT_SECONDS
+                recovery_seconds = REACTION_TIMEOUT_SECONDS + KEEP_FIRING_SECONDS
+                timeout = recovery_seconds if "recovery" in checks else AGREEMENT_TIMEOUT_SECONDS
                 if not checks or time.time() > started_at + timeout:
                     record.snapshots.append(snapshot)
                     return

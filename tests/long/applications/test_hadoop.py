@@ -50,7 +50,7 @@ async def test_takeover_that_cannot_fence_is_one_alert(
             assert not is_active(new)
             assert list_leaders() == [old]
             (programs.home(new) / "unfenceable").unlink()
-            await page.until("the alert is resolved", lambda: receiver.find("application", "resolved"), 120)
+            await page.until("the alert is resolved", lambda: receiver.find("application", "resolved"), 240)
             assert is_active(new)
             assert list_leaders() == [old, new]
             assert [body["severity"] for body in receiver.find("application", "firing")] == ["critical"]
@@ -81,6 +81,6 @@ async def test_nobody_is_active_while_every_takeover_fails(
 
             for name in names:
                 (programs.home(name) / "broken").unlink()
-            await page.until("the alert is resolved", lambda: receiver.find("application", "resolved"), 120)
+            await page.until("the alert is resolved", lambda: receiver.find("application", "resolved"), 240)
             (active,) = (name for name in names if "active" in programs.log(name).splitlines())
             assert (get_group()["message_subject"], list_severities().count("critical")) == (f"{active} ({active})", 1)

@@ -275,13 +275,13 @@ def _is_justified(truth: Truth, sent: Notification) -> bool:
 
 def check_notifications(truth: Truth) -> Iterator[Violation]:
     """Nothing harmless produces a critical notification, and only a restart of Zooscope repeats a notification."""
-    latest: dict[tuple[str, str], Notification] = {}
+    latest: dict[tuple[str, str, str], Notification] = {}
     for sent in truth.record.notifications:
-        key = (sent.problem.check, truth.identify(sent.problem.subject))
+        key = (sent.problem.check, truth.identify(sent.problem.subject), sent.problem.severity)
         name = f"{sent.state} {sent.problem.severity} {sent.problem.check} {sent.message!r}"
         previous = latest.get(key)
         latest[key] = sent
-        if previous and (previous.state, previous.problem.severity) == (sent.state, sent.problem.severity):
+        if previous and previous.state == sent.state:
             if not any(previous.at - NOTIFICATION_DELAY_SECONDS <= run.end <= sent.at for run in truth.zooscope):
                 yield Violation(sent.at, "duplicate", "notification", f"{name}: sent at {format_time(previous.at)} too")
         elif sent.state == "firing" and not _is_justified(truth, sent):
@@ -293,12 +293,12 @@ def _list_resolutions(record: Record) -> Iterator[tuple[str, Problem, Period]]:
     for incident in record.incidents:
         if incident.until is not None:
             yield "its incident ended", incident.problem, Period(incident.since, incident.until)
-    fired_at: dict[tuple[str, str], float] = {}
+    fired_at: dict[Problem, float] = {}  # Each severity is an alert of its own.
     for sent in record.notifications:
         if sent.state == "firing":
-            fired_at.setdefault(sent.problem[:2], sent.at)
-        elif sent.problem[:2] in fired_at:
-            yield "the webhook reported it as resolved", sent.problem, Period(fired_at.pop(sent.problem[:2]), sent.at)
+            fired_at.setdefault(sent.problem, sent.at)
+        elif (since := fired_at.pop(sent.problem, None)) is not None and not sent.message.startswith("Now a warning"):
+            yield "the webhook reported it as resolved", sent.problem, Period(since, sent.at)
     shown: dict[tuple[str, str], tuple[Problem, float]] = {}
     for view in record.page:
         if view.summary == "The checks have not run yet.":  # Just after a start, the page claims nothing.

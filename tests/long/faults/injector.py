@@ -111,8 +111,8 @@ class Injector:
 
     def _webhook_knows_of_recovery(self) -> bool:
         started_at = self._record.injections[-1].period.start if self._record.injections else 0
-        latest = {sent.problem[:2]: sent for sent in self._zooscope.read_notifications() if sent.at > started_at}
-        return all(sent.state == "resolved" for (check, _), sent in latest.items() if check in AVAILABILITY_CHECKS)
+        latest = {sent.problem: sent.state for sent in self._zooscope.read_notifications() if sent.at > started_at}
+        return all(state == "resolved" for problem, state in latest.items() if problem.check in AVAILABILITY_CHECKS)
 
     async def _expect(self, expected: str, condition: Callable[[], object]) -> bool:
         is_met = await becomes_true(condition, REACTION_TIMEOUT_SECONDS)

@@ -46,7 +46,7 @@ def build_record(kind: str = "kill") -> ApplicationRecord:
         path=PATH,
         session_timeout=18,
         injections=[Injection(Fault(kind, "two", 90), ["a", "b"], Period(100, 300))],
-        notifications=[Notification(135, "firing", CRITICAL, "i"), Notification(210, "resolved", WARNING, "i")],
+        notifications=[Notification(135, "firing", CRITICAL, "i"), Notification(290, "resolved", CRITICAL, "i")],
         snapshots=[
             Snapshot(90, True, Status("a", MEMBERS, 4), Shown("a", MEMBERS, TERMS[:2])),
             Snapshot(190, False, Status("c", ["c"], 5), Shown("c", ["c"], [*TERMS], [f"application:{PATH}"])),

@@ -135,7 +135,9 @@ class NotificationsFeature:
         election = self._election
         if election is not None and election.update(self._context.to_monotonic(now_ms)):
             self._changed.send()
-        self.notifier.update(problems, self._monitor.rules, election is not None and not election.role.sends, now_ms)
+        is_standby = election is not None and not election.role.sends
+        pending = {problem.id for problem in self._health.tracker.tracked if problem.state == "pending"}
+        self.notifier.update(problems, self._monitor.rules, is_standby, now_ms, pending)
         if self._heartbeat is not None:
             self._heartbeat.note_evaluation(self._context.to_monotonic(now_ms))
 

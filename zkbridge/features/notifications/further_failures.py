@@ -12,7 +12,8 @@ from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import Problem
 
 MIN_UPDATE_INTERVAL_MS = 60_000
-MAX_ANNOUNCED_NAMES = 200
+# A member that has been back for this long is forgotten, so that its next failure is announced.
+MIN_RECOVERY_MS = 60_000
 
 
 @dataclass
@@ -27,9 +28,10 @@ class FurtherFailures:
     """
 
     is_due: bool = False
-    # The oldest names come first, and make room for new ones.
-    _announced_names: dict[str, None] = field(default_factory=dict)
+    # When each announced member was last failing, and when as many were as have been announced.
+    _announced_names: dict[str, Ms] = field(default_factory=dict)
     _announced_count: float = 0
+    _count_reached_at_ms: Ms = 0
     _failed_since: dict[str, Ms] = field(default_factory=dict)
     # Since when more members have been failing than were announced.
     _more_since_ms: Ms | None = None
@@ -37,11 +39,12 @@ class FurtherFailures:
     _updated_at_ms: Ms | None = None
 
     def observe(self, problem: Problem, now_ms: Ms) -> None:
+        self._forget_recovered(problem, now_ms)
         is_truncated = problem.omitted_member_count > 0 or ALL_MEMBERS in problem.members
         has_more = _count_members(problem) > self._announced_count
         if (is_truncated or self._was_truncated) and not has_more:
             # A recovery makes room in the list for names that were only counted until now.
-            self._add_names(problem)
+            self._announced_names |= dict.fromkeys(problem.members, now_ms)
         self._was_truncated = is_truncated
         self._failed_since = {name: self._failed_since.get(name, now_ms) for name in problem.members}
         self._more_since_ms = (self._more_since_ms or now_ms) if has_more else None
@@ -52,28 +55,37 @@ class FurtherFailures:
         else:
             lasting = {name for name, since_ms in self._failed_since.items() if since_ms <= cutoff_ms}
             is_worse = len(lasting) > self._announced_count or not lasting.issubset(self._announced_names)
-        # Without data, the members may have returned long ago. They cannot have, if their application is gone.
-        is_known = problem.unconfirmed_since is None or problem.closes_at is not None
+        # Without data, the members may have returned long ago.
+        is_known = problem.unconfirmed_since is None
         is_too_soon = self._updated_at_ms is not None and now_ms - self._updated_at_ms < MIN_UPDATE_INTERVAL_MS
         self.is_due = is_worse and is_known and not is_too_soon
 
     def record_delivery(self, problem: Problem, now_ms: Ms) -> None:
         """Note that the receiver has accepted a notification of this state of the problem."""
-        self._add_names(problem)
-        self._announced_count = max(self._announced_count, _count_members(problem))
+        self._announced_names |= dict.fromkeys(problem.members, now_ms)
+        if _count_members(problem) >= self._announced_count:
+            self._announced_count, self._count_reached_at_ms = _count_members(problem), now_ms
         self._more_since_ms = None
         if self.is_due:
             self._updated_at_ms = now_ms
         self.is_due = False
 
     def on_clock_step(self, step_ms: float) -> None:
+        self._announced_names = shift_values(self._announced_names, step_ms)
+        self._count_reached_at_ms += step_ms
         self._failed_since = shift_values(self._failed_since, step_ms)
         self._more_since_ms = shift(self._more_since_ms, step_ms)
         self._updated_at_ms = shift(self._updated_at_ms, step_ms)
 
-    def _add_names(self, problem: Problem) -> None:
-        earlier = [name for name in self._announced_names if name not in problem.members]
-        self._announced_names = dict.fromkeys([*earlier, *problem.members][-MAX_ANNOUNCED_NAMES:])
+    def _forget_recovered(self, problem: Problem, now_ms: Ms) -> None:
+        self._announced_names = {
+            name: now_ms if name in problem.members else failed_at_ms
+            for name, failed_at_ms in self._announced_names.items()
+            if name in problem.members or now_ms - failed_at_ms < MIN_RECOVERY_MS
+        }
+        count = _count_members(problem)
+        if count >= self._announced_count or now_ms - self._count_reached_at_ms >= MIN_RECOVERY_MS:
+            self._announced_count, self._count_reached_at_ms = min(count, self._announced_count), now_ms
 
 
 def _count_members(problem: Problem) -> float:

@@ -15,8 +15,7 @@ from msgspec.structs import replace
 from zkbridge.common.abbreviation import abbreviate, escape_invisible
 from zkbridge.common.alert_rules import MAX_TEXT_LENGTH
 from zkbridge.common.check_ids import BUILT_IN_CHECKS
-from zkbridge.features.health.vanished import ALL_MEMBERS
-from zkbridge.model.text import format_count, format_duration
+from zkbridge.model.text import format_count, format_duration, format_list
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import Problem, Severity
 
@@ -25,6 +24,9 @@ MAX_MESSAGE_CHARS = 500
 MAX_EVIDENCE_CHARS = 300
 MAX_REMEDY_CHARS = 400
 MAX_APPLICATION_CHARS = 60
+MAX_SUBJECT_NAME_CHARS = 40
+# A group describes one problem, and names this many subjects beside it.
+MAX_FURTHER_NAMES = 4
 # With the severity and the cluster, a title stays within Apprise's limit of 250 characters.
 MAX_HEADLINE_CHARS = 140
 MAX_CLUSTER_CHARS = 60
@@ -49,6 +51,10 @@ _UNCONFIRMED_PREFIX = "Unconfirmed, because the check has no current data. Last 
 # Separates the reason for a resolution from the original message.
 _QUOTATION_MARKER = ". Was: "
 
+# The reasons for a resolution that is no recovery.
+_CLOSED_REASON = "No longer observed"
+_EASED_REASONS: dict[Severity, str] = {"warning": "Now a warning", "advice": "Now advice"}
+
 _APPRISE_TYPES = {"critical": "failure", "warning": "warning", "advice": "info"}
 
 
@@ -56,9 +62,12 @@ class Notification(msgspec.Struct, frozen=True, kw_only=True):
     """A message about one alert. docs/operations/alerts.md describes the fields.
 
     Attributes:
-        problem: Identifies the alert within the cluster: the ID of its problem, or a name for a group or a test.
+        problem: Identifies the alert within the cluster and the severity: the ID of its problem, or a name for a
+            group or a test.
         text: The text that a user added to the rule or the route. Unlike ``message``, it is trusted.
         is_occurrence: Whether it reports something that happened, rather than a condition.
+        subject_name: What a group calls the subject.
+        further_names: The first subjects of the ``omitted`` problems.
     """
 
     id: str
@@ -80,19 +89,29 @@ class Notification(msgspec.Struct, frozen=True, kw_only=True):
     text: str = ""
     application: str = ""
     is_occurrence: bool = False
+    subject_name: str = ""
+    further_names: tuple[str, ...] = ()
+
+    @property
+    def name(self) -> str:
+        return format_alert_name(self.problem, self.severity)
 
 
-def derive_key(cluster: str, problem: str) -> str:
+def format_alert_name(problem: str, severity: Severity) -> str:
+    """Return what identifies an alert within its cluster."""
+    return f"{severity}:{problem}"
+
+
+def derive_key(cluster: str, problem: str, severity: Severity) -> str:
     """Return the key of an alert. Changing this function would leave alerts open after an upgrade."""
-    return f"zooscope-{_hash(cluster, problem)}"
+    return f"zooscope-{_hash(cluster, problem, severity)}"
 
 
 def build_notification(problem: Problem, text: str, cluster: str, public_url: str, now_ms: Ms) -> Notification:
     """Build the notification that a problem is active. ``public_url`` is '' if it is not known."""
     since_ms = now_ms if problem.since is None else problem.since
     message = problem.message
-    # That an application's znodes are gone is still true, although nothing else is known about it.
-    if problem.unconfirmed_since is not None and not (problem.closes_at and ALL_MEMBERS in problem.members):
+    if problem.unconfirmed_since is not None:
         message = _UNCONFIRMED_PREFIX + message
     query = urlencode({"incident": problem.incident}) if problem.incident else ""
     link = problem.link or f"/health?{query}".removesuffix("?")
@@ -117,27 +136,34 @@ def build_notification(problem: Problem, text: str, cluster: str, public_url: st
         text=abbreviate(text, MAX_TEXT_LENGTH),
         application=abbreviate(problem.application, MAX_APPLICATION_CHARS),
         is_occurrence=problem.is_occurrence,
+        subject_name=abbreviate(escape_invisible(problem.subject_name or problem.subject), MAX_SUBJECT_NAME_CHARS),
     )
 
 
 def build_group_notification(members: Sequence[Notification]) -> Notification:
-    """Build one notification for several problems of a check. It describes the first, and counts the others."""
+    """Build one notification for several problems of a check. It describes the first, and lists the others."""
     return replace(
         members[0],
         id=_hash(*sorted(member.id for member in members)),
-        problem=GROUP_PREFIX + members[0].alert,
         omitted=len(members) - 1,
+        further_names=tuple(member.subject_name for member in members[1 : 1 + MAX_FURTHER_NAMES]),
     )
 
 
-def describe_end(firing: Notification, last_members: Sequence[Problem | None], now_ms: Ms) -> str:
-    """Say how an alert has ended. A member is None if it has vanished without being resolved."""
-    recovered_at = [problem.resolved_at or now_ms for problem in last_members if problem is not None]
-    if len(recovered_at) < len(last_members):
-        return "No longer observed"
+def describe_end(firing: Notification, recovered_at_ms: Ms | None, remaining: Severity | None) -> str:
+    """Say how an alert has ended.
+
+    Args:
+        recovered_at_ms: When its last problems recovered, or None unless all of them have.
+        remaining: The lower severity with which one of them continues.
+    """
+    if remaining is not None:
+        return _EASED_REASONS[remaining]
+    if recovered_at_ms is None:
+        return _CLOSED_REASON
     if firing.is_occurrence:
         return "No further change"
-    return f"Resolved after {format_duration(max(recovered_at) - firing.since)}"
+    return f"Resolved after {format_duration(recovered_at_ms - firing.since)}"
 
 
 def build_resolution(firing: Notification, reason: str, now_ms: Ms) -> Notification:
@@ -174,8 +200,8 @@ def build_test_notification(
 
 def format_for_webhook(notification: Notification) -> dict[str, Any]:
     payload = msgspec.structs.asdict(notification)
-    del payload["application"], payload["is_occurrence"]
-    payload["key"] = derive_key(notification.cluster, payload.pop("problem"))
+    del payload["application"], payload["is_occurrence"], payload["subject_name"], payload["further_names"]
+    payload["key"] = derive_key(notification.cluster, payload.pop("problem"), notification.severity)
     payload["message"] = " ".join(
         filter(None, (notification.message, _format_omitted(notification), payload.pop("text")))
     )
@@ -192,17 +218,24 @@ def format_for_people(notification: Notification, cluster_title: str = "") -> di
     max_chars = MAX_MESSAGE_CHARS + (MAX_EVIDENCE_CHARS if notification.state == "resolved" else 0)
     message = _defuse(notification.message, max_chars)
     evidence = _defuse(notification.evidence, MAX_EVIDENCE_CHARS)
-    label = notification.severity if notification.state == "firing" else notification.state
+    omitted = _defuse(_format_omitted(notification), MAX_EVIDENCE_CHARS)
     cluster = _defuse(cluster_title or notification.cluster, MAX_CLUSTER_CHARS)
-    lines = (message, evidence, _format_omitted(notification), notification.remedy, notification.text, notification.url)
+    lines = (message, evidence, omitted, notification.remedy, notification.text, notification.url)
     return {
         # DingTalk's and Feishu's bots can require the keyword "Zooscope".
-        "title": f"[{label.upper()}] {cluster}: {_format_headline(notification)} (Zooscope)",
+        "title": f"[{_get_label(notification).upper()}] {cluster}: {_format_headline(notification)} (Zooscope)",
         "body": "\n".join(filter(None, lines)),
         "type": "success" if notification.state == "resolved" else _APPRISE_TYPES[notification.severity],
-        "key": derive_key(notification.cluster, notification.problem),
+        "key": derive_key(notification.cluster, notification.problem, notification.severity),
         "link": notification.url,
     }
+
+
+def _get_label(notification: Notification) -> str:
+    if notification.state == "firing":
+        return notification.severity
+    reason = notification.message.partition(_QUOTATION_MARKER)[0]
+    return reason if reason in (_CLOSED_REASON, *_EASED_REASONS.values()) else "resolved"
 
 
 def _format_headline(notification: Notification) -> str:
@@ -231,4 +264,10 @@ def _hash(*parts: object) -> str:
 
 
 def _format_omitted(notification: Notification) -> str:
-    return f"And {format_count(notification.omitted, 'more problem')} of this kind." if notification.omitted else ""
+    if not notification.omitted:
+        return ""
+    names = list(notification.further_names)
+    if names and (unnamed_count := notification.omitted - len(names)):
+        names.append(format_count(unnamed_count, "other"))
+    listing = f": {format_list(names)}" if names else ""
+    return f"And {format_count(notification.omitted, 'more problem')} of this kind{listing}."

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 
 import msgspec
 
@@ -96,10 +96,18 @@ class Notifier:
         for outbox in self.outboxes.values():
             records.register(_create_collection(outbox))
 
-    def update(self, problems: Sequence[Problem], rules: Mapping[str, Rule], is_standby: bool, now_ms: Ms) -> None:
+    def update(
+        self,
+        problems: Sequence[Problem],
+        rules: Mapping[str, Rule],
+        is_standby: bool,
+        now_ms: Ms,
+        pending: Container[str] = (),
+    ) -> None:
         """Handle an evaluation. ``problems`` has all active problems, and those that have just been resolved.
 
-        A standby bridge does the same as the sender, but its outboxes hold the notifications back.
+        ``pending`` has the IDs of those that are not active yet. A standby bridge does the same as the sender, but its
+        outboxes hold the notifications back.
         """
         config = self._config
         self._started_at_ms = self._started_at_ms or now_ms
@@ -119,7 +127,7 @@ class Notifier:
                 for problem in sendable
                 if (text := routing[problem.check, problem.severity].get(name)) is not None
             }
-            outbox.update(problems_by_id, wanted, is_standby, now_ms)
+            outbox.update(problems_by_id, wanted, pending, is_standby, now_ms)
 
     def on_clock_step(self, step_ms: float) -> None:
         self._started_at_ms = shift(self._started_at_ms, step_ms)

@@ -9,14 +9,16 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import itertools
 from collections import defaultdict
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Container, Mapping
 from typing import Literal
 
 import msgspec
 from msgspec.structs import replace
 
 from zkbridge.common.backoff import Backoff, add_jitter
+from zkbridge.features.health.applications import APPLICATION
 from zkbridge.features.health.check import rename_problem_id
 from zkbridge.features.notifications.failures import Failure, Outcome
 from zkbridge.features.notifications.further_failures import FurtherFailures
@@ -26,16 +28,24 @@ from zkbridge.features.notifications.messages import (
     build_group_notification,
     build_resolution,
     describe_end,
+    format_alert_name,
 )
 from zkbridge.features.notifications.receivers import Receiver, Result, may_have_arrived, record_attempt
-from zkbridge.model.clock_steps import shift_fields
+from zkbridge.model.clock_steps import shift_fields, shift_values
 from zkbridge.protocol.alerts import Delivery
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import SEVERITIES, Problem, Severity
 from zkbridge.runtime.signals import Signal
 
-# If more new problems of one check and severity are waiting, they become one alert.
-MAX_SEPARATE_ALERTS = 10
+# Within this window, the first new problems of one check and severity get alerts of their own, and the others a group.
+# A group takes members only for as long, because a pager wakes nobody for an alert that is already open.
+GROUPING_WINDOW_MS = 60_000
+MAX_OWN_ALERTS_PER_WINDOW = 3
+GROUP_UPDATE_INTERVAL_MS = 30_000
+
+# How long an application stays in its alert after its problem has ended or become less severe, like Prometheus's
+# `keep_firing_for`. A crash loop or a rolling restart is then one alert.
+KEEP_FIRING_MS = 120_000
 
 INITIAL_RETRY_DELAY_SECONDS = 1.0
 MAX_RETRY_DELAY_SECONDS = 60.0
@@ -50,39 +60,56 @@ REJECTED_RETENTION_MS: float = 24 * 3_600_000.0
 STANDBY_RETENTION_MS: float = 60_000.0
 
 
-class Alert(msgspec.Struct, frozen=True):
-    """An alert that the receiver may have open, for one problem or a group.
+class AlertMember(msgspec.Struct, frozen=True):
+    """A problem in an alert.
 
     Attributes:
-        firing: The last firing notification that was delivered, or else the first one that may have been. Its
+        is_sent: Whether the receiver has accepted a notification that includes the problem.
+        eased_at: Since when the problem has been over, or less severe than the alert.
+        resolved_at: When its condition cleared, if it is over.
+    """
+
+    is_sent: bool = False
+    eased_at: Ms | None = None
+    resolved_at: Ms | None = None
+
+
+class Alert(msgspec.Struct, frozen=True):
+    """An alert of one severity that the receiver may have open, for one problem or a group.
+
+    Attributes:
+        firing: The last firing notification that was delivered, or else the last one that may have been. Its
             ``cluster`` is part of the alert's key, so it stays even if the cluster's key changes.
-        members: The active problems by ID, each with the severity that was last delivered, or None if it
-            must be sent. A problem is a member of at most one alert, and stays one until it ends.
+        members: The problems by ID. A problem is a member of at most one alert of each severity, and stays one for as
+            long as it is at least that severe. A warning therefore stays open while its problem is critical.
         sender: Which bridge may have sent ``firing``. A bridge resolves its own alerts even on standby.
         resolution: Set once there are no members. The alert is forgotten when this has been delivered.
         rejections: How often in a row the receiver has rejected the content. Other alerts are tried first.
         is_firing_owed: Whether ``firing`` must be delivered even after the problem has ended. A condition that is over
             needs no attention, but something that has happened, such as a write, still does.
+        has_unresolved: Whether a member has left without a recovery. A group then does not end as resolved.
     """
 
     firing: Notification
-    members: dict[str, Severity | None]
+    members: dict[str, AlertMember]
     sender: Literal["none", "this", "another"] = "none"
     resolution: Notification | None = None
     rejections: int = 0
     is_firing_owed: bool = False
+    has_unresolved: bool = False
 
     def shift(self, step_ms: float) -> Alert:
         firing = shift_fields(self.firing, step_ms, "since", "at")
         resolution = self.resolution and shift_fields(self.resolution, step_ms, "since", "at")
-        return replace(self, firing=firing, resolution=resolution)
+        members = {key: shift_fields(item, step_ms, "eased_at", "resolved_at") for key, item in self.members.items()}
+        return replace(self, firing=firing, resolution=resolution, members=members)
 
 
 class Outbox:
     """The alerts and the delivery state of one receiver.
 
     Attributes:
-        alerts: The alerts by `Notification.problem`, except for the duplicates that `restore` closes.
+        alerts: The alerts by `Notification.name`, except for the duplicates that `restore` closes.
         changed: Sent when `delivery` or `alerts` may have changed.
     """
 
@@ -92,7 +119,10 @@ class Outbox:
         self.alerts: dict[str, Alert] = {}
         self._wanted: Mapping[str, Notification] = {}
         self._problems: Mapping[str, Problem] = {}
-        # For each active problem that has had failed members.
+        self._now_ms: Ms = 0
+        # By check and severity, when each alert of the last `GROUPING_WINDOW_MS` was opened, by `Notification.problem`.
+        self._opened_at: dict[tuple[str, Severity], dict[str, Ms]] = {}
+        # For each problem that has had failed members, while it is active or in an alert.
         self._failures: dict[str, FurtherFailures] = {}
         self._is_standby = True  # The first evaluation tells.
         self._wake = asyncio.Event()
@@ -106,44 +136,53 @@ class Outbox:
     def restore(self, alerts: Mapping[str, Alert]) -> None:
         """Continue with the alerts of the previous run, which may have sent any of them after its last save.
 
-        After a change of the cluster's key, a problem can have two alerts. The one stored under its ID continues.
+        After a change of the cluster's key, a problem can have two alerts. The one stored under its name continues.
         """
-        for _, alert in sorted(alerts.items(), key=lambda item: item[0] != item[1].firing.problem):
-            name, members = alert.firing.problem, list(alert.members)
+        for _, alert in sorted(alerts.items(), key=lambda item: item[0] != item[1].firing.name):
+            name = alert.firing.name
+            members = {key: replace(member, is_sent=False) for key, member in alert.members.items()}
             if name in self.alerts and self.alerts[name].firing.cluster != alert.firing.cluster:
                 name = f"{alert.firing.cluster}/{name}"
-                members = [name] if members else []  # No problem has this ID, so the next evaluation ends the alert.
+                # No problem has this ID, so the next evaluation ends the alert.
+                members = {name: AlertMember()} if members else {}
             sender = "this" if alert.sender == "none" else alert.sender
-            self.alerts.setdefault(name, replace(alert, sender=sender, members=dict.fromkeys(members)))
+            self.alerts.setdefault(name, replace(alert, sender=sender, members=members))
         self._wake.set()
 
     def rename_check(self, old: str, new: str) -> None:
         """Keep the alerts of a renamed rule open, under the keys that the receiver knows."""
         for name, alert in self.alerts.items():
-            members = {rename_problem_id(key, old, new): sent for key, sent in alert.members.items()}
+            members = {rename_problem_id(key, old, new): member for key, member in alert.members.items()}
             self.alerts[name] = replace(alert, members=members)
         self.changed.send()
 
     def update(
-        self, problems: Mapping[str, Problem], wanted: Mapping[str, Notification], is_standby: bool, now_ms: Ms
+        self,
+        problems: Mapping[str, Problem],
+        wanted: Mapping[str, Notification],
+        pending: Container[str],
+        is_standby: bool,
+        now_ms: Ms,
     ) -> None:
         """Apply an evaluation.
 
         Args:
             problems: By ID, all active problems and those that have just ended.
             wanted: By ID, the firing notifications of the problems that may be sent to this receiver now.
+            pending: The IDs of the problems that are not active yet.
         """
         alerts_before, due_before = self.alerts, {item.id for item in self._list_due().values()}
         self._wanted = wanted
         self._problems = problems
+        self._now_ms = now_ms
         self._observe_failures(now_ms)
         self._is_standby = is_standby
         self.alerts = {
             name: followed
             for name, alert in alerts_before.items()
-            if (followed := self._follow(alert, problems, now_ms))
+            if (followed := self._follow(alert, pending, now_ms))
         }
-        self._open_alerts()
+        self._open_alerts(now_ms)
         self._drop_resolutions(now_ms)
         due = {item.id for item in self._list_due().values()}
         if due - due_before:
@@ -174,6 +213,8 @@ class Outbox:
     def on_clock_step(self, step_ms: float) -> None:
         for name, alert in self.alerts.items():
             self.alerts[name] = alert.shift(step_ms)
+        self._now_ms += step_ms
+        self._opened_at = {kind: shift_values(times, step_ms) for kind, times in self._opened_at.items()}
         for failures in self._failures.values():
             failures.on_clock_step(step_ms)
         self.changed.send()
@@ -186,8 +227,9 @@ class Outbox:
         )
         notification = due[name]
         alert = self.alerts[name]
-        sent = {key: self._problems[key] for key in alert.members if key in self._wanted}
-        if notification.state == "firing" and alert.sender != "this":
+        sent = {item.problem: self._problems[item.problem] for item in self._list_wanted(alert)}
+        is_announced = alert.sender == "this" and any(member.is_sent for member in alert.members.values())
+        if notification.state == "firing" and not is_announced:
             # Even an attempt that fails may have opened the alert.
             self.alerts[name] = replace(alert, firing=notification, sender="this")
             self.changed.send()
@@ -199,7 +241,7 @@ class Outbox:
         elif not is_delivered:
             self.alerts[name] = replace(current, rejections=current.rejections + (outcome is Outcome.REJECTED))
         elif notification.state == "firing":
-            members = {key: sent[key].severity if key in sent else old for key, old in current.members.items()}
+            members = {key: replace(old, is_sent=old.is_sent or key in sent) for key, old in current.members.items()}
             for key in sent.keys() & self._failures.keys():
                 self._failures[key].record_delivery(sent[key], now_ms)
             self.alerts[name] = replace(
@@ -215,7 +257,7 @@ class Outbox:
         result = await self._send(notification, now_ms)
         if may_have_arrived(result):
             resolution = build_resolution(notification, "The test has ended", now_ms)
-            self.alerts[notification.problem] = Alert(notification, {}, "this", resolution)
+            self.alerts[notification.name] = Alert(notification, {}, "this", resolution)
             self._wake.set()
         self.changed.send()
         return result
@@ -231,62 +273,91 @@ class Outbox:
         return result
 
     def _observe_failures(self, now_ms: Ms) -> None:
-        self._failures = {
-            key: self._failures.get(key) or FurtherFailures()
-            for key, problem in self._problems.items()
-            if problem.state == "active" and (problem.members or key in self._failures)
-        }
-        for key, failures in self._failures.items():
-            failures.observe(self._problems[key], now_ms)
+        active = {key: problem for key, problem in self._problems.items() if problem.state == "active"}
+        followed = active.keys() | {key for alert in self.alerts.values() for key in alert.members}
+        self._failures = {key: failures for key, failures in self._failures.items() if key in followed}
+        for key, problem in active.items():
+            if problem.members or key in self._failures:
+                self._failures.setdefault(key, FurtherFailures()).observe(problem, now_ms)
 
-    def _follow(self, alert: Alert, problems: Mapping[str, Problem], now_ms: Ms) -> Alert | None:
+    def _follow(self, alert: Alert, pending: Container[str], now_ms: Ms) -> Alert | None:
         """Return the alert without the members that have ended, or None if there is nothing to tell about it."""
         if not alert.members:
             return alert
-        members: dict[str, Severity | None] = {}
-        for key, sent in alert.members.items():
-            problem = problems.get(key)
-            if problem is None or problem.state == "resolved":
+        keep_ms = KEEP_FIRING_MS if alert.firing.alert == APPLICATION.id else 0
+        members = {}
+        recoveries: list[Ms] = []
+        lower_ranks = []
+        for key, member in alert.members.items():
+            problem = self._problems.get(key)
+            if problem is None and member.resolved_at is None:  # It was closed, which is sent at once.
                 continue
-            if alert.sender == "none" and (problem.silence or problem.caused_by):
-                return None  # Any other members are opened again.
-            # The end of a silence is a reminder. On standby, there is no telling what the sender has delivered.
-            members[key] = None if problem.silence or self._is_standby else min(sent, problem.severity, key=_rank)
+            if problem is not None and problem.state == "resolved":
+                member = AlertMember(member.is_sent, member.eased_at or now_ms, problem.resolved_at or now_ms)
+            elif problem is not None and _rank(problem.severity) < _rank(alert.firing.severity):
+                member = AlertMember(member.is_sent, member.eased_at or now_ms)
+            elif problem is not None:
+                if alert.sender == "none" and (problem.silence or problem.caused_by):
+                    return None  # Any other members are opened again.
+                # The end of a silence is a reminder. On standby, there is no telling what the sender has delivered.
+                member = AlertMember(member.is_sent and not (problem.silence or self._is_standby))
+            if member.eased_at is None or now_ms - member.eased_at < keep_ms or (keep_ms and key in pending):
+                members[key] = member
+            elif member.resolved_at is not None:
+                recoveries.append(member.resolved_at)
+            elif problem is not None:
+                lower_ranks.append(_rank(problem.severity))
+        has_unresolved = alert.has_unresolved or len(members) + len(recoveries) < len(alert.members)
         if members:
-            return replace(alert, members=members)
-        reason = describe_end(alert.firing, [problems.get(key) for key in alert.members], now_ms)
-        return replace(alert, members={}, resolution=build_resolution(alert.firing, reason, now_ms), rejections=0)
+            return replace(alert, members=members, has_unresolved=has_unresolved)
+        recovered_at = None if has_unresolved else max(recoveries)
+        remaining = SEVERITIES[max(lower_ranks)] if lower_ranks else None
+        reason = describe_end(alert.firing, recovered_at, remaining)
+        resolution = build_resolution(alert.firing, reason, now_ms)
+        return replace(alert, members={}, resolution=resolution, rejections=0, has_unresolved=False)
 
-    def _open_alerts(self) -> None:
-        """Make each wanted problem a member of an alert."""
-        # Until its own alert has been sent, a problem can still join a group.
-        assigned = {
-            key for name, alert in self.alerts.items() for key in alert.members if (name, alert.sender) != (key, "none")
+    def _open_alerts(self, now_ms: Ms) -> None:
+        """Make each wanted problem a member of an alert, unless it is still in one that is at least as severe."""
+        self._opened_at = {
+            kind: recent
+            for kind, times in self._opened_at.items()
+            if (recent := {name: at for name, at in times.items() if now_ms - at < GROUPING_WINDOW_MS})
         }
-        waiting = defaultdict(list)
+        ranks: dict[str, int] = {}
+        for alert in self.alerts.values():
+            for key in alert.members:
+                ranks[key] = max(ranks.get(key, -1), _rank(alert.firing.severity))
+        joining = defaultdict(list)
         for key, notification in self._wanted.items():
-            if key not in assigned:
-                waiting[notification.alert, notification.severity].append(notification)
-        for notifications in waiting.values():
-            if len(notifications) > MAX_SEPARATE_ALERTS:
-                keys = [item.problem for item in notifications]
-                for key in keys:
-                    if key in self.alerts and self.alerts[key].sender == "none":
-                        del self.alerts[key]
-                self._join(build_group_notification(notifications), keys)
-            else:
-                for notification in notifications:
-                    self._join(notification, [notification.problem])
+            if ranks.get(key, -1) < _rank(notification.severity):
+                joining[self._choose_alert(notification, now_ms)].append(notification)
+        for (name, _), notifications in joining.items():
+            firing = build_group_notification(notifications) if name.startswith(GROUP_PREFIX) else notifications[0]
+            self._join(replace(firing, problem=name), [item.problem for item in notifications])
+
+    def _choose_alert(self, new: Notification, now_ms: Ms) -> tuple[str, Severity]:
+        """Return the `Notification.problem` and the severity of the alert for a new problem."""
+        recent = self._opened_at.setdefault((new.alert, new.severity), {})
+        group = next((name for name in recent if name.startswith(GROUP_PREFIX)), "")
+        if new.problem in recent or len(recent) - bool(group) < MAX_OWN_ALERTS_PER_WINDOW:
+            name = new.problem
+        else:
+            # Unlike a time, the lowest free number is likely to be the same on a standby bridge.
+            names = (f"{GROUP_PREFIX}{new.alert}:{number}" for number in itertools.count(1))
+            name = group or next(name for name in names if format_alert_name(name, new.severity) not in self.alerts)
+        recent.setdefault(name, now_ms)
+        return name, new.severity
 
     def _join(self, firing: Notification, problem_ids: list[str]) -> None:
         """Add members to an alert. If its resolution is still waiting, the alert stays open instead."""
-        alert = self.alerts.get(firing.problem) or Alert(firing, {}, "another" if self._is_standby else "none")
+        alert = self.alerts.get(firing.name) or Alert(firing, {}, "another" if self._is_standby else "none")
         # A problem takes its key back from a rule that had its name. The next evaluation opens that rule's own alert.
-        members = (alert.members if firing.problem.startswith(GROUP_PREFIX) else {}) | dict.fromkeys(problem_ids)
+        members = alert.members if firing.problem.startswith(GROUP_PREFIX) else {}
+        members = members | dict.fromkeys(problem_ids, AlertMember())
         is_owed = firing.is_occurrence and not self._is_standby
         if is_owed and not alert.is_firing_owed:  # The receiver already has the previous occurrence.
             alert = replace(alert, firing=replace(firing, cluster=alert.firing.cluster))
-        self.alerts[firing.problem] = replace(alert, members=members, resolution=None, is_firing_owed=is_owed)
+        self.alerts[firing.name] = replace(alert, members=members, resolution=None, is_firing_owed=is_owed)
 
     def _drop_resolutions(self, now_ms: Ms) -> None:
         waiting = [(name, alert, alert.resolution.at) for name, alert in self.alerts.items() if alert.resolution]
@@ -307,17 +378,26 @@ class Outbox:
     def _get_due(self, alert: Alert) -> Notification | None:
         if self._is_standby:
             return alert.resolution if alert.sender == "this" else None
-        members = [self._wanted[key] for key in alert.members if key in self._wanted]
-        unsent = {item.problem for item in members if self._is_worse(item, alert.members[item.problem])}
+        members = self._list_wanted(alert)
+        unsent = {item.problem for item in members if self._has_news(item.problem, alert)}
         if not unsent:
             return alert.firing if alert.resolution and alert.is_firing_owed else alert.resolution
-        members.sort(key=lambda item: (-_rank(item.severity), item.problem not in unsent))
-        firing = build_group_notification(members) if alert.firing.problem.startswith(GROUP_PREFIX) else members[0]
+        firing = members[0]
+        if alert.firing.problem.startswith(GROUP_PREFIX):
+            is_announced = any(member.is_sent for member in alert.members.values())
+            if is_announced and self._now_ms - alert.firing.at < GROUP_UPDATE_INTERVAL_MS:
+                return None
+            firing = build_group_notification(sorted(members, key=lambda item: item.problem not in unsent))
         return replace(firing, cluster=alert.firing.cluster, problem=alert.firing.problem)
 
-    def _is_worse(self, wanted: Notification, sent: Severity | None) -> bool:
-        failures = self._failures.get(wanted.problem)
-        return _rank(wanted.severity) > _rank(sent) or (failures is not None and failures.is_due)
+    def _list_wanted(self, alert: Alert) -> list[Notification]:
+        """Return the notifications of the members that may be sent now, and that have the alert's severity."""
+        wanted = (self._wanted.get(key) for key in alert.members)
+        return [item for item in wanted if item is not None and item.severity == alert.firing.severity]
+
+    def _has_news(self, problem_id: str, alert: Alert) -> bool:
+        failures = self._failures.get(problem_id)
+        return not alert.members[problem_id].is_sent or (failures is not None and failures.is_due)
 
 
 def _get_outcome(result: Result) -> Outcome | None:
@@ -325,5 +405,5 @@ def _get_outcome(result: Result) -> Outcome | None:
     return result.outcome if isinstance(result, Failure) else None
 
 
-def _rank(severity: Severity | None) -> int:
-    return -1 if severity is None else SEVERITIES.index(severity)
+def _rank(severity: Severity) -> int:
+    return SEVERITIES.index(severity)

@@ -10,7 +10,7 @@ import msgspec
 from tests.unit.zkbridge.features.health.fake_monitor import OUTAGE, make_problem
 from zkbridge.features.ensemble.time_series import Row
 from zkbridge.features.notifications.messages import build_notification
-from zkbridge.features.notifications.outbox import Alert
+from zkbridge.features.notifications.outbox import Alert, AlertMember
 from zkbridge.model.hidden import PathFilter
 from zkbridge.protocol.problems import Incident, Silence
 from zkbridge.storage import erasure
@@ -26,7 +26,7 @@ def test_mixed_records_lose_only_the_hidden_part(tmp_path: Path) -> None:
         ("charts-10m", "row"): Row(1, (("path_reads", "/secret"), ("latency", "1")), "5 7"),
         ("silences", "maintenance"): maintenance,
         ("silences", "secret"): Silence("Known", "ada", 9, subject="/secret/key"),
-        ("notified-pager", "alert"): Alert(build_notification(secret, "", "prod", "", 1), {secret.id: "critical"}),
+        ("notified-pager", "alert"): Alert(build_notification(secret, "", "prod", "", 1), {secret.id: AlertMember()}),
     }
     with closing(DATABASE_FORMAT.open(tmp_path)) as connection:
         rows = [(*key, msgspec.json.encode(value)) for key, value in records.items()]
@@ -39,7 +39,7 @@ def test_mixed_records_lose_only_the_hidden_part(tmp_path: Path) -> None:
     assert msgspec.json.decode(kept["row"], type=Row) == Row(1, (("latency", "1"),), "7")
     firing = msgspec.json.decode(kept["alert"], type=Alert).firing
     assert firing.problem == secret.id
-    assert "secret" not in firing.subject + firing.message
+    assert "secret" not in firing.subject + firing.subject_name + firing.message
 
 
 def test_all_paths_count_as_added_if_the_fingerprint_is_unreadable() -> None:

@@ -5,7 +5,12 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from zkbridge.features.notifications.messages import build_resolution, build_test_notification, format_for_people
+from zkbridge.features.notifications.messages import (
+    build_resolution,
+    build_test_notification,
+    describe_end,
+    format_for_people,
+)
 from zkbridge.features.notifications.receivers import describe_email
 
 ALERT = replace(build_test_notification("application", "warning", "", "prdo", "ann", 0), message="Broker 1 is missing.")
@@ -35,6 +40,11 @@ def test_resolution_repeats_the_subject_and_keeps_the_key_under_a_new_title() ->
     resolved = format_for_people(build_resolution(ALERT, "Resolved after 5 s", 1), "Production")
     assert resolved["title"] == "[RESOLVED] Production: Broker 1 is missing (Zooscope)"
     assert resolved["key"] == format_for_people(ALERT, "Prdo")["key"]
+
+
+def test_problem_that_lasts_is_not_titled_as_resolved() -> None:
+    eased = build_resolution(ALERT, describe_end(ALERT, None, "warning"), 1)
+    assert format_for_people(eased)["title"].startswith("[NOW A WARNING]")
 
 
 @pytest.mark.parametrize(

@@ -18,7 +18,12 @@ from zkbridge.features.health.vanished import ALL_MEMBERS
 from zkbridge.features.notifications.failures import describe_status
 from zkbridge.features.notifications.messages import build_test_notification
 from zkbridge.features.notifications.notifier import CONFIRMATION_PERIOD_MS, NotificationConfig, Notifier
-from zkbridge.features.notifications.outbox import REJECTED_RETENTION_MS, STANDBY_RETENTION_MS
+from zkbridge.features.notifications.outbox import (
+    GROUPING_WINDOW_MS,
+    KEEP_FIRING_MS,
+    REJECTED_RETENTION_MS,
+    STANDBY_RETENTION_MS,
+)
 from zkbridge.features.notifications.receivers import Webhook
 from zkbridge.model.hidden import NO_FILTER
 from zkbridge.protocol.alerts import Delivery, Route
@@ -108,7 +113,7 @@ def fail(*numbers: int) -> Problem:
     return replace(make_problem("application"), members=listed, omitted_member_count=len(members) - len(listed))
 
 
-VANISHED = replace(fail(), members=(ALL_MEMBERS,), unconfirmed_since=1, closes_at=1e15)
+VANISHED = replace(fail(), members=(ALL_MEMBERS,))
 
 
 @pytest.mark.parametrize(
@@ -117,9 +122,10 @@ VANISHED = replace(fail(), members=(ALL_MEMBERS,), unconfirmed_since=1, closes_a
         pytest.param([(60, fail(1)), (60, fail(1, 2))], [0, 75], id="second member"),
         pytest.param([(60, fail()), (60, fail(1))], [0, 75], id="first member after another fault"),
         pytest.param([(20, fail(1)), (10, fail(1, 2)), (10, fail(1, 3)), (60, fail(1))], [0], id="rolling restart"),
-        pytest.param([(20, fail(1)), (90, fail(2)), (90, fail(1)), (20, fail(1, 2))], [0, 35, 215], id="together"),
+        pytest.param([(20, fail(1)), (30, fail(2)), (60, fail(1, 2))], [0, 35, 95], id="together"),
         pytest.param([(20 * n, fail(*range(n))) for n in (1, 2, 3)], [0, 35, 95], id="once a minute"),
-        pytest.param([(20, fail(1, 2)), (90, fail(2)), (90, fail(1, 2))], [0], id="partial recovery"),
+        pytest.param([(20, fail(1, 2)), (50, fail(2)), (90, fail(1, 2))], [0], id="brief recovery"),
+        pytest.param([(20, fail(1, 2)), (90, fail(2)), (90, fail(1, 2))], [0, 125], id="failure after a recovery"),
         pytest.param([(20, fail(*range(first, 30))) for first in (0, 5, 25)], [0], id="recovery beyond the limit"),
         pytest.param([(20, fail(*range(30))), (20, fail(*range(31)))], [0, 35], id="failure beyond the limit"),
         pytest.param([(20, fail(*range(30))), (20, fail(29)), (20, fail(40))], [0, 55], id="new name after the limit"),
@@ -147,8 +153,67 @@ async def test_problem_is_notified_when_it_starts_worsens_and_resolves(receiver:
         assert await run.evaluate(warning) == [("chat", "disk", "firing")]
         assert await run.evaluate(warning) == []
         assert await run.evaluate(critical) == [("chat", "disk", "firing"), ("pager", "disk", "firing")]
-        assert await run.evaluate(warning) == []
-        assert await run.evaluate(resolve(warning)) == [("chat", "disk", "resolved"), ("pager", "disk", "resolved")]
+        critical_key = receiver.received[0]["key"]
+        assert await run.evaluate(warning) == [("chat", "disk", "resolved"), ("pager", "disk", "resolved")]
+        assert {(body["key"], body["message"]) for body in receiver.received} == {
+            (critical_key, "Now a warning. Was: It is broken.")
+        }
+        assert await run.evaluate(resolve(warning)) == [("chat", "disk", "resolved")]
+        assert receiver.received[0]["key"] != critical_key
+
+
+async def test_alert_of_an_application_outlasts_a_brief_recovery_and_a_restart(
+    receiver: Receiver, tmp_path: Path
+) -> None:
+    warning, critical = make_problem("application"), make_problem("application", "critical")
+    async with start(receiver, directory=tmp_path) as run:
+        await run.evaluate(critical)
+        for problem in (warning, critical, resolve(critical), critical, resolve(critical)):
+            assert await run.evaluate(problem) == []
+            run.now += KEEP_FIRING_MS - 1
+    async with start(receiver, directory=tmp_path) as run:
+        assert await run.evaluate() == []
+        run.now += 1
+        assert await run.evaluate() == [("chat", "application", "resolved")]
+        assert receiver.received[0]["message"].startswith("Resolved")
+
+
+async def test_alert_of_an_application_stays_open_while_its_next_failure_is_pending(receiver: Receiver) -> None:
+    problem = make_problem("application")
+    async with start(receiver) as run:
+        await run.evaluate(problem)
+        await run.evaluate(resolve(problem))
+        run.notifier.update([], {}, False, run.now + KEEP_FIRING_MS, pending={problem.id})
+        assert not run.chat.queued
+
+
+async def test_group_is_not_resolved_if_a_member_was_dismissed(receiver: Receiver) -> None:
+    *others, dismissed, last = (make_problem("disk", subject=str(number)) for number in range(5))
+    async with start(receiver) as run:
+        await run.evaluate(*others, dismissed, last)
+        await run.evaluate(*others, last)
+        await run.evaluate(*others, resolve(last))
+    assert receiver.received[0]["message"].startswith("No longer observed")
+
+
+async def test_dismissal_of_an_application_is_sent_at_once(receiver: Receiver) -> None:
+    async with start(receiver) as run:
+        await run.evaluate(make_problem("application", "critical"))
+        await run.evaluate(make_problem("application"))
+        assert await run.evaluate() == [("chat", "application", "resolved")]
+
+
+async def test_standby_keeps_the_resolution_of_an_application_until_after_it_is_due(receiver: Receiver) -> None:
+    problem = make_problem("application")
+    async with start(receiver) as run:
+        run.is_standby = True
+        await run.evaluate(problem)
+        await run.evaluate(resolve(problem))
+        for elapsed_ms in (KEEP_FIRING_MS, STANDBY_RETENTION_MS):
+            run.now += elapsed_ms
+            await run.evaluate()
+        run.is_standby = False
+        assert await run.evaluate() == [("chat", "application", "resolved")]
 
 
 async def test_advice_and_grouped_or_silenced_problems_are_not_notified(receiver: Receiver) -> None:
@@ -232,35 +297,33 @@ async def test_flood_does_not_displace_a_critical_problem(receiver: Receiver, se
     async with start(receiver) as run:
         await run.evaluate(*flood[:100], make_problem("outage", "critical"), *flood[100:])
         sent = [(body["alert"], body["omitted"]) for body in receiver.received]
-        assert sorted(sent) == [("application", count - 1), ("outage", 0)]
+        assert sorted(sent) == [*[("application", 0)] * 3, ("application", count - 4), ("outage", 0)]
         assert sent[0][0] == "outage" or severity == "critical"
         assert await run.evaluate(
             *flood, make_problem("outage", "critical"), make_problem("data-loss", "critical")
         ) == [("chat", "data-loss", "firing")]
 
 
-async def test_problem_that_was_sent_separately_is_resolved_separately(receiver: Receiver) -> None:
-    problems = [make_problem("application", subject=f"/{number}") for number in range(50)]
+async def test_group_names_five_subjects_and_resolves_with_its_last_member(receiver: Receiver) -> None:
+    *others, last = (make_problem("disk", subject=f"s{number}") for number in range(11))
     async with start(receiver) as run:
-        await run.evaluate(problems[-1])
-        await run.evaluate(*problems)
-        await run.evaluate(*map(resolve, problems))
-    assert [(body["subject"], body["omitted"]) for body in receiver.received] == [("/49", 0), ("/0", 48)]
-
-
-async def test_group_has_one_key_and_resolves_with_its_last_member(receiver: Receiver) -> None:
-    first, *others, last = (make_problem("disk", subject=str(number)) for number in range(11))
-    async with start(receiver) as run:
-        await run.evaluate(first, *others, last)
-        (opened,) = receiver.received
-        assert await run.evaluate(resolve(first), *others, last) == []
-        await run.evaluate(*map(resolve, others), replace(last, severity="critical", message="It is full."))
-        (escalated,) = receiver.received
+        await run.evaluate(*others, last)
+        group = receiver.received[-1]
+        assert len(await run.evaluate(*map(resolve, others), last)) == 3
         await run.evaluate(resolve(last))
         (resolved,) = receiver.received
-    assert opened["key"] == escalated["key"] == resolved["key"]
-    assert (opened["omitted"], escalated["severity"]) == (10, "critical")
-    assert resolved["message"].endswith("Was: It is full.")
+    assert (group["subject"], group["omitted"], group["key"]) == ("s3", 7, resolved["key"])
+    assert group["message"].endswith("7 more problems of this kind: s4, s5, s6, s7 and 3 others.")
+
+
+async def test_open_group_takes_no_problem_of_a_later_minute(receiver: Receiver) -> None:
+    problems = [make_problem("disk", subject=str(number)) for number in range(20)]
+    async with start(receiver) as run:
+        await run.evaluate(*problems[:10])
+        keys = {body["key"] for body in receiver.received}
+        run.now += GROUPING_WINDOW_MS
+        await run.evaluate(*problems)
+    assert len(keys | {body["key"] for body in receiver.received}) == 8
 
 
 @pytest.mark.usefixtures("fast_retries")
@@ -329,7 +392,7 @@ async def test_receiver_that_recovers_gets_the_current_state(
     receiver.responses = [500, "break", 429]
     critical = make_problem("disk", "critical")
     async with start(receiver) as run:
-        for problem in (make_problem("disk"), critical, resolve(critical), replace(critical, since=9_500.0)):
+        for problem in (critical, resolve(critical), replace(critical, since=9_500.0)):
             run.update(problem)
         await run.drain()
     assert [(body["state"], body["since"]) for body in receiver.received] == [("firing", 9_500.0)]

@@ -34,7 +34,7 @@ class Mailbox:
         found = (Check(check, check, "server", "", "").build_problem("warning", "1", "Broken.") for check in checks)
         problems = {problem.id: replace(problem, state="active", since=1.0) for problem in found}
         wanted = {key: build_notification(problem, "", "prod", "", now_ms) for key, problem in problems.items()}
-        self.outbox.update(problems, wanted, is_standby=False, now_ms=now_ms)
+        self.outbox.update(problems, wanted, pending=(), is_standby=False, now_ms=now_ms)
 
     async def send_test(self) -> None:
         await self.outbox.send_test(build_test_notification("test", "warning", "", "prod", "ann", 1.0), 1.0)

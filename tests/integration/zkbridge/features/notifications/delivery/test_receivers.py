@@ -39,7 +39,7 @@ async def test_webhook_receives_the_documented_fields(receiver: Receiver) -> Non
     assert receiver.received == [
         {
             "id": notification.id,
-            "key": derive_key("prod", "quota:/a"),
+            "key": derive_key("prod", "quota:/a", "critical"),
             "alert": "quota",
             "state": "firing",
             "severity": "critical",
