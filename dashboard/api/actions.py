@@ -27,7 +27,7 @@ from dashboard.core import clusters, errors
 from dashboard.core.errors import RequestError
 from dashboard.core.json_encoder import PortableJsonEncoder
 from dashboard.live.access import AuthorizedHub, find_hub
-from dashboard.live.bridge_connection import BRIDGE_UNRESPONSIVE, CallError
+from dashboard.live.bridge_connection import BRIDGE_UNRESPONSIVE, CallError, PartialBroadcastError
 from zkbridge.protocol.alerts import ReceiverTestResult, RuleTestResult
 from zkbridge.protocol.base import ErrorInfo, Message
 from zkbridge.protocol.calls import VIEW, Command, ParamsT, ResultT
@@ -182,6 +182,8 @@ async def _execute_and_record(
     outcome: Done[ResultT] | ErrorInfo = _RESULT_LOST  # This is recorded after an unexpected error or a cancellation.
     try:
         outcome = Done(await get_hub(request).call(command, params))
+    except PartialBroadcastError as error:
+        outcome = Done(error.result, error.info.message)
     except CallError as error:
         outcome = error.info
     except Exception:
@@ -222,7 +224,8 @@ async def _replay_result(command: Command[ParamsT, ResultT], entry: AuditEntry) 
         entry = await audit_log.get_entry(entry.pk)
     if entry.error:
         raise RequestError(ErrorInfo(**entry.error))
-    return Done(msgspec.convert(entry.response or {}, command.result))
+    response = entry.response or {}
+    return Done(msgspec.convert(response, command.result), response.get("partial_failure", ""))
 
 
 def get_hub(request: ApiRequest) -> AuthorizedHub:

@@ -1,9 +1,14 @@
 """/api/alerts: list, edit and test alert rules, and test receivers."""
 
+from django.conf import settings
+
+from dashboard.accounts import permissions
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api.actions import query_bridge, run_action
 from dashboard.api.auth import require_named_cluster
 from dashboard.api.routing import Done, Router
+from dashboard.core import clusters
+from dashboard.core.errors import RequestError, make_error
 from zkbridge.protocol import calls
 from zkbridge.protocol.alerts import (
     AlertRules,
@@ -28,12 +33,14 @@ async def list_rules(request: ApiRequest) -> AlertRules:
 
 @router.post("/rules", summary="Create an alert rule")
 async def create_rule(request: ApiRequest, body: CreateRule) -> Done[SavedRule]:
+    await _require_single_bridge(request)
     return await run_action(request, calls.ALERTS_CREATE, body, body.name)
 
 
 @router.put("/rules/{name}", summary="Change an alert rule")
 async def update_rule(request: ApiRequest, body: UpdateRule) -> Done[SavedRule]:
     """Replace the settings of a rule that is not in the configuration file, unless it has changed since it was read."""
+    await _require_single_bridge(request)
     return await run_action(request, calls.ALERTS_UPDATE, body, body.name)
 
 
@@ -54,3 +61,14 @@ async def test_rule(request: ApiRequest, body: EvaluateRule) -> RuleTestResult:
 @router.post("/notify", summary="Send a test notification")
 async def test_receiver(request: ApiRequest, body: NotifyReceiver) -> Done[ReceiverTestResult]:
     return await run_action(request, calls.ALERTS_NOTIFY, body, body.receiver)
+
+
+async def _require_single_bridge(request: ApiRequest) -> None:
+    """Refuse to save a rule that only one of several bridges would have, because another may send the notifications."""
+    await permissions.require(request.auth, calls.ALERTS_CREATE.permission)
+    cluster = clusters.get_cluster(request)
+    if cluster.bridges is not None and len(cluster.bridges.addresses) > 1:
+        message = "The rule was not saved, because this cluster has several bridges, and only one would get it."
+        table = f"[clusters.{cluster.name}.alerts]"
+        hint = f"Add it to {table} in {settings.CONFIG_FILE} on each bridge's host, and restart the bridges."
+        raise RequestError(make_error("invalid-state", message, hint))

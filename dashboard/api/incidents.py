@@ -74,7 +74,7 @@ async def export_incident(request: ApiRequest, id: str) -> HttpResponse:
 async def _read_report(request: ApiRequest, incident_id: str) -> IncidentReport:
     matches = (await query_bridge(request, calls.INCIDENTS_READ, ReadIncidents(incident_id))).incidents
     if not matches:
-        hint = "It may be older than the retention period."
+        hint = "It may be older than the retention period, or another bridge may have recorded it."
         raise RequestError(make_error("not-found", "The incident does not exist.", hint))
     incident = matches[0]
     now_ms = time.time() * 1000

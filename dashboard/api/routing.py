@@ -53,12 +53,17 @@ _BINARY = {"type": "string", "format": "binary"}
 
 @dataclass(frozen=True)
 class Done(Generic[ResultT]):
-    """The response to an action: the fields of ``result``, and ``"result": "ok"``."""
+    """The response to an action: the fields of ``result``, and ``"result": "ok"``.
+
+    ``partial_failure`` says which bridge did not get an action that is meant for all of them.
+    """
 
     result: ResultT
+    partial_failure: str = ""
 
     def to_json(self) -> dict[str, Any]:
-        return {"result": "ok", **msgspec.to_builtins(self.result)}
+        failure = {"partial_failure": self.partial_failure} if self.partial_failure else {}
+        return {"result": "ok", **msgspec.to_builtins(self.result), **failure}
 
 
 @dataclass(frozen=True)

@@ -1,5 +1,7 @@
 """/api/silences: list, create and end silences."""
 
+import time
+
 import msgspec
 
 from dashboard.accounts import permissions
@@ -9,8 +11,8 @@ from dashboard.api.health import read_reports
 from dashboard.api.routing import Done, Router
 from dashboard.core.errors import RequestError, make_error
 from zkbridge.protocol import calls
-from zkbridge.protocol.base import Message
-from zkbridge.protocol.problems import CreateSilence, EndSilence, Silence
+from zkbridge.protocol.base import CommandError, Message
+from zkbridge.protocol.problems import CreateSilence, EndSilence, Silence, StoreSilence
 
 router = Router("health", "/silences")
 
@@ -34,11 +36,17 @@ async def create_silence(request: ApiRequest, body: CreateSilence) -> Done[Silen
     await permissions.require(request.auth, calls.HEALTH_SILENCE.permission)
     health, security = await read_reports(request)
     parameters = msgspec.to_builtins(body)
+    active = [*health.problems, *health.advice]
     if any(problem.id == body.problem for problem in security.advice):
         parameters |= _RESTRICTED
-    elif body.problem and all(problem.id != body.problem for problem in (*health.problems, *health.advice)):
-        raise RequestError(make_error("no-such-problem", "The problem does not exist.", "It may have been resolved."))
-    return await execute_action(request, calls.HEALTH_SILENCE, body, _format_target(body), parameters)
+        active = security.advice
+    try:
+        silence = body.to_silence(active, request.auth.get_username(), time.time() * 1000)
+    except CommandError as error:
+        raise RequestError(error.info) from None
+    return await execute_action(
+        request, calls.HEALTH_SILENCE, StoreSilence(silence), _format_target(silence), parameters
+    )
 
 
 @router.delete("/{id}", summary="End a silence")
@@ -52,5 +60,5 @@ async def end_silence(request: ApiRequest, id: str) -> Done[Message]:
     return await execute_action(request, calls.HEALTH_UNSILENCE, EndSilence(id), _format_target(silence), parameters)
 
 
-def _format_target(scope: CreateSilence | Silence) -> str:
+def _format_target(scope: Silence) -> str:
     return scope.problem or ":".join(filter(None, (scope.check, scope.subject))) or "all problems"

@@ -133,7 +133,10 @@ class Api:
         with self.open(method, endpoint, body, **query) as response:
             if response.headers.get("Content-Type") != "application/json":
                 raise self._unexpected(response)
-            return msgspec.json.decode(response.data)
+            result = msgspec.json.decode(response.data)
+        if isinstance(result, dict) and (failure := result.get("partial_failure")):
+            click.echo(f"Warning: {escape_invisible(failure)}", err=True)
+        return result
 
     @contextlib.contextmanager
     def open(

@@ -7,7 +7,7 @@ import contextlib
 import logging
 import ssl
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
@@ -96,6 +96,14 @@ class CallError(RequestError):
     """A call to the bridge failed. If ``problem.code`` is "unknown", the call may still have taken effect."""
 
 
+class PartialBroadcastError(CallError):
+    """A command has taken effect, with this ``result``, but not on every bridge."""
+
+    def __init__(self, result: Any, failures: Sequence[str]) -> None:
+        super().__init__(ErrorInfo("failed", f"{' '.join(failures)} It may still send notifications as before."))
+        self.result = result
+
+
 class BridgeConnection:
     """Connect to all bridges of a cluster, and use the one that has been up the longest.
 
@@ -175,7 +183,7 @@ class BridgeConnection:
                 link.send(Presence(browser_count))
 
     async def call(self, command: Command[ParamsT, ResultT], params: ParamsT, actor: str) -> ResultT:
-        """Send a call to the active bridge, without retrying.
+        """Send a call to the active bridge, or a broadcast to all, without retrying.
 
         Raises:
             CallError: The call failed, or its outcome is unknown.
@@ -188,7 +196,36 @@ class BridgeConnection:
                     "Try again shortly.",
                 )
             )
+        if command.is_broadcast:
+            return await self._broadcast(self._active_link, command, params, actor)
         return await self._active_link.call(command, params, actor)
+
+    async def _broadcast(
+        self, active: _BridgeLink, command: Command[ParamsT, ResultT], params: ParamsT, actor: str
+    ) -> ResultT:
+        """The active bridge comes first, so that no other applies what it refuses."""
+        results = []
+        errors: list[ErrorInfo] = []
+        failures = []
+        for link in sorted(self._links, key=lambda link: link is not active):
+            if link is not active and link.state != "up":
+                failures.append(f"The bridge at {link.address} is unreachable, and did not get this.")
+                continue
+            try:
+                results.append(await link.call(command, params, actor))
+            except CallError as error:
+                if error.info.code == command.nothing_to_do_code:
+                    errors.append(error.info)
+                elif link is active and error.info.code != "unknown":
+                    raise
+                else:
+                    errors.append(error.info)
+                    failures.append(f"The bridge at {link.address} did not confirm this: {error.info.message}")
+        if not results:
+            raise CallError(msgspec.structs.replace(errors[0], hint=" ".join([errors[0].hint, *failures]).strip()))
+        if failures:
+            raise PartialBroadcastError(results[0], failures)
+        return results[0]
 
     def _on_link_frame(self, link: _BridgeLink, frame: BridgeFrame, text: str) -> None:
         if isinstance(frame, Hello):

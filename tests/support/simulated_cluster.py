@@ -25,6 +25,7 @@ from zkbridge.model.znode import Znode, join, parent_of
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.groups import Diagram
 from zkbridge.protocol.narrative import Summary, SummaryEntry, Timeline
+from zkbridge.protocol.problems import CreateSilence, Silence
 from zkbridge.protocol.topics import parse_topic
 from zkbridge.runtime.context import ClusterProfile, Context
 
@@ -223,6 +224,11 @@ class SimulatedCluster:
             ),
             self.now,
         )
+
+    def silence(self, request: CreateSilence, author: str = "") -> Silence:
+        """Create a silence, as the web process does."""
+        health = self.features.health
+        return health.silence(request.to_silence(health.tracker.active, author, self.now), self.now)
 
     def value(self, topic: str) -> Any:
         return self.topics.value(parse_topic(topic), self.now)

@@ -62,6 +62,9 @@ class Command(Generic[ParamsT, ResultT]):
         permission: The permission that the user needs. The web process checks it.
         mutates: Whether the command writes to ZooKeeper on a user's behalf, which requires ``--allow-changes``.
         timeout_seconds: How long the web process waits before it reports the outcome as unknown.
+        is_broadcast: Whether every bridge of the cluster gets the command, because any of them may be the one that
+            sends notifications.
+        nothing_to_do_code: For a broadcast, the error that is no failure if another bridge had something to do.
     """
 
     name: str
@@ -70,6 +73,8 @@ class Command(Generic[ParamsT, ResultT]):
     permission: str
     mutates: bool = False
     timeout_seconds: float = DEFAULT_TIMEOUT_SECONDS
+    is_broadcast: bool = False
+    nothing_to_do_code: str = ""
 
 
 COMMANDS: dict[str, Command[Any, Any]] = {}
@@ -83,8 +88,10 @@ def _declare(
     *,
     mutates: bool = False,
     timeout_seconds: float = DEFAULT_TIMEOUT_SECONDS,
+    is_broadcast: bool = False,
+    nothing_to_do_code: str = "",
 ) -> Command[ParamsT, ResultT]:
-    command = Command(name, params, result, permission, mutates, timeout_seconds)
+    command = Command(name, params, result, permission, mutates, timeout_seconds, is_broadcast, nothing_to_do_code)
     COMMANDS[name] = command
     return command
 
@@ -189,13 +196,36 @@ ENSEMBLE_RECONFIG = _declare(
     timeout_seconds=20,
 )
 ENSEMBLE_RESTART = _declare("ensemble.restart", ensemble.RestartServers, ensemble.RollingRestart, "ensemble.restart")
-ENSEMBLE_ACCEPT = _declare("ensemble.accept", ensemble.AcceptDataLoss, Message, "ensemble.accept")
+ENSEMBLE_ACCEPT = _declare(
+    "ensemble.accept",
+    ensemble.AcceptDataLoss,
+    Message,
+    "ensemble.accept",
+    is_broadcast=True,
+    nothing_to_do_code="invalid-state",
+)
 CHARTS_READ = _declare("charts.read", charts.ReadCharts, charts.Charts)
 
 # Health checks
-HEALTH_SILENCE = _declare("health.silence", problems.CreateSilence, problems.Silence, "health.silence")
-HEALTH_UNSILENCE = _declare("health.unsilence", problems.EndSilence, Message, "health.silence")
-HEALTH_DISMISS = _declare("health.dismiss", problems.DismissProblem, problems.Dismissal, "health.silence")
+HEALTH_SILENCE = _declare(
+    "health.silence", problems.StoreSilence, problems.Silence, "health.silence", is_broadcast=True
+)
+HEALTH_UNSILENCE = _declare(
+    "health.unsilence",
+    problems.EndSilence,
+    Message,
+    "health.silence",
+    is_broadcast=True,
+    nothing_to_do_code="no-such-silence",
+)
+HEALTH_DISMISS = _declare(
+    "health.dismiss",
+    problems.DismissProblem,
+    problems.Dismissal,
+    "health.silence",
+    is_broadcast=True,
+    nothing_to_do_code="no-such-problem",
+)
 HEALTH_SCAN = _declare("health.scan", problems.ScanRequest, problems.Scan, "health.scan")
 HEALTH_SCAN_CANCEL = _declare("health.scan.cancel", problems.ScanRequest, problems.Scan, "health.scan")
 INCIDENTS_READ = _declare("incidents.read", problems.ReadIncidents, problems.Incidents)

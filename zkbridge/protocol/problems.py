@@ -6,12 +6,14 @@ all show its list.
 
 from __future__ import annotations
 
+import uuid
+from collections.abc import Iterable
 from typing import Annotated, Literal, get_args
 
 from msgspec import Meta
 from msgspec.structs import replace
 
-from zkbridge.protocol.base import INTERNAL, Actor, ErrorInfo, Message, Ms, Path, Request, UnixMs
+from zkbridge.protocol.base import INTERNAL, Actor, CommandError, ErrorInfo, Message, Ms, Path, Request, UnixMs
 
 Severity = Literal["advice", "warning", "critical"]
 """``critical``: act now. ``warning``: act today. ``advice``: a recommendation, which does not affect the status."""
@@ -94,7 +96,7 @@ class Problem(Message, frozen=True):
         since: When Zooscope first observed the condition.
         unconfirmed_since: Set while the check lacks the data to tell whether the problem persists.
         unconfirmed_reason: What Zooscope is waiting for, if that is more than the check's usual data.
-        closes_at: Set while the subject's znodes are gone: when the problem will be closed as no longer observed.
+        closes_at: Set while the problem is about something that is gone: when it will be closed as no longer observed.
         is_dismissible: Whether the problem rests, at least in part, on what Zooscope remembers rather than sees.
         resolved_at: When the condition cleared. An active problem has it during the recovery period.
         caused_by: The ID of an active problem that explains this one. This one is then not notified separately.
@@ -295,7 +297,7 @@ ProblemId = Annotated[str, Meta(min_length=1, description="the problem's ID")]
 
 
 class CreateSilence(Request, frozen=True):
-    """``health.silence``: without a problem, a check or a subject, the silence covers the whole cluster."""
+    """Without a problem, a check or a subject, the silence covers the whole cluster."""
 
     reason: Annotated[str, Meta(max_length=MAX_SILENCE_REASON_LENGTH, pattern=r"\S")]
     problem: Annotated[str, Meta(description="the ID of an active problem, instead of a check and a subject")] = ""
@@ -304,7 +306,47 @@ class CreateSilence(Request, frozen=True):
     starts_at: UnixMs | None = None
     expires_at: UnixMs | None = None
     duration_seconds: Annotated[int, Meta(ge=1, le=MAX_SILENCE_SECONDS)] | None = None
-    actor: Actor = ""
+
+    def to_silence(self, active: Iterable[Problem], author: str, now_ms: Ms) -> Silence:
+        """Choose the ID and the times, which must be the same on every bridge, or raise `CommandError`."""
+        if self.problem and (self.check or self.subject):
+            raise CommandError("bad-request", "Specify either a problem, or a check and a subject.")
+        start_ms, end_ms = self._get_period(now_ms)
+        silence = Silence(self.reason, author, end_ms, id=uuid.uuid4().hex[:12], starts_at=start_ms)
+        if not self.problem:
+            return replace(silence, check=self.check, subject=self.subject)
+        problem = next((problem for problem in active if problem.id == self.problem), None)
+        if problem is None:
+            raise CommandError("no-such-problem", "The problem does not exist.", "It may have been resolved.")
+        return replace(
+            silence,
+            check=problem.check,
+            subject=problem.subject,
+            problem=problem.id,
+            severity=problem.severity,
+            members=problem.members,
+        )
+
+    def _get_period(self, now_ms: Ms) -> tuple[Ms, Ms]:
+        if self.expires_at is not None and self.duration_seconds is not None:
+            raise CommandError("bad-request", "Specify either an end or a duration.")
+        start_ms = now_ms if self.starts_at is None else self.starts_at
+        end_ms = self.expires_at
+        if end_ms is None:
+            end_ms = start_ms + (self.duration_seconds or DEFAULT_SILENCE_SECONDS) * 1000
+        start_ms = max(start_ms, now_ms)
+        if end_ms <= start_ms:
+            raise CommandError("bad-request", "A silence must end in the future, and after it starts.")
+        if end_ms > now_ms + MAX_SILENCE_SECONDS * 1000:
+            days = MAX_SILENCE_SECONDS // 86_400
+            raise CommandError("bad-request", f"A silence must end within {days} days from now.")
+        return start_ms, end_ms
+
+
+class StoreSilence(Request, frozen=True):
+    """``health.silence``: store a silence, even if this bridge does not have its problem yet."""
+
+    silence: Silence
 
 
 class EndSilence(Request, frozen=True):

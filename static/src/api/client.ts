@@ -188,6 +188,8 @@ export class ApiClient {
   constructor(
     private readonly onBusyChange: () => void,
     private readonly fetcher: typeof fetch = (...request) => fetch(...request),
+    /** Called if an action has succeeded, but has not reached every bridge. */
+    private readonly onPartialFailure: (message: string) => void = () => {},
   ) {}
 
   /** Runs a named action, such as "node.kill", on the target `id`. Returns null if it is already running there. */
@@ -250,7 +252,12 @@ export class ApiClient {
     }
     // The API never redirects. A proxy does, to its login page.
     if (response.type === "opaqueredirect") return failure(SIGNED_OUT);
-    if (!expectsFile || !response.ok) return readJsonOutcome<Value>(response, noResponseError);
+    if (!expectsFile || !response.ok) {
+      const outcome = await readJsonOutcome<Value>(response, noResponseError);
+      const message = (outcome.value as { partial_failure?: string } | null)?.partial_failure;
+      if (message) this.onPartialFailure(message);
+      return outcome;
+    }
     const download = onProgress ? withProgress(response, onProgress) : response;
     const blob = await download.blob().catch(() => null);
     return blob ? success({ file: blob, headers: response.headers } as Value) : failure(noResponseError);

@@ -26,8 +26,8 @@ export interface ServiceOptions {
 /** Creates the services for the application or a test. */
 export function createServices(options: ServiceOptions): Services {
   const { store, query, dispatch, onChange } = options;
-  const api = new ApiClient(onChange, options.fetch);
   const toasts = new ToastQueue();
+  const api = new ApiClient(onChange, options.fetch, (text) => toasts.add("unknown", "Not on every bridge.", text));
   const dialogs = new DialogManager();
   const clock = new Clock(options.readClock);
   const permissions = new PermissionStore(api);

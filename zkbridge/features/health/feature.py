@@ -48,7 +48,6 @@ from zkbridge.model.observations import ServerMetricsReport
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Message, Ms
 from zkbridge.protocol.problems import (
-    CreateSilence,
     Dismissal,
     DismissProblem,
     EndSilence,
@@ -58,6 +57,7 @@ from zkbridge.protocol.problems import (
     ReadIncidents,
     Scan,
     Silence,
+    StoreSilence,
 )
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.services import Services
@@ -214,8 +214,8 @@ class HealthFeature:
         self.monitors.append(GuardedMonitor(monitor))
 
     def attach(self, services: Services, records: RecordStore) -> None:
-        async def silence(request: CreateSilence) -> Silence:
-            return self.silence(request, services.clock())
+        async def silence(request: StoreSilence) -> Silence:
+            return self.silence(request.silence, services.clock())
 
         async def unsilence(request: EndSilence) -> Message:
             self.unsilence(request, services.clock())
@@ -263,10 +263,9 @@ class HealthFeature:
         self.tracker.rename_check(old, new)
         self._silences.rename_check(old, new)
 
-    def silence(self, request: CreateSilence, now_ms: Ms) -> Silence:
-        """Create a silence, or raise `CommandError`."""
-        checks = BUILT_IN_CHECKS | {result.check.id for result in self.results}
-        silence = self._silences.add(request, self.tracker.get_active(request.problem), checks, now_ms)
+    def silence(self, silence: Silence, now_ms: Ms) -> Silence:
+        """Store and return a silence, or raise `CommandError`."""
+        self._silences.add(silence, BUILT_IN_CHECKS | {result.check.id for result in self.results})
         self.evaluate(now_ms)
         return silence
 

@@ -44,6 +44,7 @@ function renderProblemSummary({ severity, title, message }: Problem, period: str
 @customElement("zs-incident-page")
 export class IncidentPage extends AppComponent {
   @property() incidentId = "";
+  @property({ attribute: false }) onNotFound: (reason: string) => void = () => {};
 
   private readonly task = new Task(this, {
     args: () => [this.incidentId] as const,
@@ -63,6 +64,12 @@ export class IncidentPage extends AppComponent {
     new IntervalController(this, REFRESH_INTERVAL_MS, () => {
       if (this.task.status !== TaskStatus.PENDING) void this.task.run();
     });
+  }
+
+  /** A notification can link to an incident that has expired, or that only another bridge has. */
+  protected override updated(): void {
+    const { error } = this.task.value ?? {};
+    if (error?.code === "not-found") this.onNotFound(`${error.message} ${error.hint ?? ""}`);
   }
 
   protected override render(): TemplateResult {

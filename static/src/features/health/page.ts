@@ -39,6 +39,8 @@ export class HealthPage extends AppComponent {
   private readonly incidentId = new QueryParam<string>(this, INCIDENT_PARAM, "");
   private readonly incidents = new TopicController(this, () => (this.isMonitoring ? ("incidents" as const) : null));
   @state() private showsAllIncidents = false;
+  /** An incident that the URL selects but that does not exist, and why that may be. */
+  @state() private unknownIncident = { id: "", reason: "" };
   private hasShownProblems = false;
 
   constructor() {
@@ -56,7 +58,11 @@ export class HealthPage extends AppComponent {
     if (overviewHooks.hidesExplanations(view))
       return renderPage("Health", "Problems are hidden while a classroom question is open.");
     const incidentId = this.incidentId.value;
-    if (incidentId) return keyed(incidentId, html`<zs-incident-page .incidentId=${incidentId}></zs-incident-page>`);
+    if (incidentId && incidentId !== this.unknownIncident.id) {
+      const onNotFound = (reason: string) => (this.unknownIncident = { id: incidentId, reason });
+      const page = html`<zs-incident-page .incidentId=${incidentId} .onNotFound=${onNotFound}></zs-incident-page>`;
+      return keyed(incidentId, page);
+    }
     const health = view.store.value("health");
     if (!health) return renderPage(renderStatusLabel("unknown"), view.store.error("health")?.message ?? "No data yet.");
 
@@ -80,7 +86,8 @@ export class HealthPage extends AppComponent {
       return renderPage(renderStatusLabel("unknown"), "These are the last known results.", columns);
     // With problems, the summary would only repeat the first row.
     const description = count > 0 ? `${pluralize(count, "problem is", "problems are")} active.` : health.summary;
-    return renderPage(renderStatusLabel(getDisplayedStatus(health)), description, columns);
+    const linkNote = incidentId ? `${this.unknownIncident.reason} ` : "";
+    return renderPage(renderStatusLabel(getDisplayedStatus(health)), linkNote + description, columns);
   }
 
   /** When the problems first appear, scrolls to the one that the URL selects. */

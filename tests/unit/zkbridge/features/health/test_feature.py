@@ -28,8 +28,8 @@ def cluster() -> SimulatedCluster:
 
 
 def silence(cluster: SimulatedCluster, duration_seconds: int = 60) -> Silence:
-    request = CreateSilence("Planned", PROBLEM.id, duration_seconds=duration_seconds, actor="ada")
-    return cluster.features.health.silence(request, cluster.now)
+    request = CreateSilence("Planned", PROBLEM.id, duration_seconds=duration_seconds)
+    return cluster.silence(request, "ada")
 
 
 def test_status_is_healthy_only_if_the_tree_is_readable_and_the_quorum_is_confirmed() -> None:
@@ -163,7 +163,7 @@ def test_storage_errors_are_one_problem_until_every_store_has_recovered() -> Non
 def test_security_advice_appears_only_in_the_security_topic_even_if_its_check_fails(cluster: SimulatedCluster) -> None:
     problem = OPEN_ACL.build_problem("advice", "/app", "It is open.", measurement=Measurement(7, "count"))
     monitor = FakeMonitor(cluster.features, problem)
-    cluster.advance(1_000).features.health.silence(CreateSilence("Known", problem.id), cluster.now)
+    cluster.advance(1_000).silence(CreateSilence("Known", problem.id))
     for _ in range(2):
         assert [advice.id for advice in cluster.advance(1_000).value("security").advice] == [problem.id]
         assert cluster.value(format_topic("trend", id=problem.id)) == ProblemTrend()
@@ -186,7 +186,7 @@ def test_security_advice_appears_only_in_the_security_topic_even_if_its_check_fa
 def test_invalid_silence_is_rejected(cluster: SimulatedCluster, fields: dict[str, Any]) -> None:
     FakeMonitor(cluster.features, PROBLEM)
     with pytest.raises(CommandError):
-        cluster.advance(1_000).features.health.silence(CreateSilence("Planned", **fields), cluster.now)
+        cluster.advance(1_000).silence(CreateSilence("Planned", **fields))
 
 
 def test_silence_leaves_the_status_and_is_listed_after_its_problem_has_ended(cluster: SimulatedCluster) -> None:
@@ -201,7 +201,7 @@ def test_silence_leaves_the_status_and_is_listed_after_its_problem_has_ended(clu
 
 
 def test_silence_of_a_path_covers_its_subtree(cluster: SimulatedCluster) -> None:
-    cluster.features.health.silence(CreateSilence("Planned", subject="/app"), cluster.now)
+    cluster.silence(CreateSilence("Planned", subject="/app"))
     FakeMonitor(cluster.features, *map(make_problem, ("/app", "/app/a", "/apple")))
     assert [item.subject for item in cluster.advance(1_000).value("health").problems if not item.silence] == ["/apple"]
 

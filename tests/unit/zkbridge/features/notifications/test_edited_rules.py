@@ -170,7 +170,7 @@ async def test_clashing_rules_about_one_subject_have_an_alert_each(tmp_path: Pat
     async with start(tmp_path) as run:
         await run.create("app", MISSING)
         await run.deliver()
-    async with start(tmp_path, app=MISSING | {"severity": "critical"}) as run:
+    async with start(tmp_path, app=MISSING | {"text": "Other"}) as run:
         assert await run.deliver() == {("app", "app:/app", "firing"), ("app-2", "app-2:/app", "firing")}
         run.put("/app")
         assert await run.deliver() == {("app", "app:/app", "resolved"), ("app-2", "app-2:/app", "resolved")}
@@ -180,7 +180,7 @@ async def test_clashing_rules_about_one_subject_have_an_alert_each(tmp_path: Pat
 async def test_silence_follows_a_rule_that_a_user_or_a_clash_renames(tmp_path: Path, silence: CreateSilence) -> None:
     async with start(tmp_path) as run:
         version = await run.create("old", MISSING)
-        run.advance(2_000).features.health.silence(silence, run.now)
+        run.advance(2_000).silence(silence)
         await run.call("update", name="old", version=version, rule=MISSING, new_name="app")
         assert await run.deliver() == set()
     async with start(tmp_path, app=MISSING | {"severity": "critical"}) as run:
