@@ -55,9 +55,9 @@ class OnCall(SignedInUser):
 
 
 @contextlib.contextmanager
-def monitor(hosts: str, receiver: Receiver) -> Iterator[OnCall]:
+def monitor(hosts: str, receiver: Receiver, **environment: str) -> Iterator[OnCall]:
     """Run a Zooscope that stores its state and notifies ``receiver``."""
-    with Stack(hosts, history=True, ZOOSCOPE_WEBHOOK_URL=receiver.url) as stack:
+    with Stack(hosts, history=True, ZOOSCOPE_WEBHOOK_URL=receiver.url, **environment) as stack:
         operator = OnCall(stack)
         operator.wait_until_live()
         yield operator

@@ -172,6 +172,8 @@ class Group(Message, frozen=True):
     """True if Zooscope's analysis of this application raised an exception. The leader is then unknown."""
     incomplete: bool = False
     """True if some data has not been read, is malformed or is too large. ``problems`` may then be incomplete."""
+    is_service: bool = False
+    """Whether it is one service in a registry, such as Spring Cloud's. An instance with a ``note`` is disabled."""
     has_tables: bool = False
     """Whether the ``application.table`` command has details about this group."""
     has_member_table: bool = False

@@ -120,7 +120,7 @@ class _Filter:
             value["related"] = [
                 problem for problem in value.get("related", ()) if not self._overlaps(find_problem_subtree(problem))
             ]
-        elif collection in ("groups", "missing_znodes", "known_applications"):
+        elif collection in ("groups", "missing_znodes", "known_applications", "services", "providers"):
             subtree = get_application_root(key)
         elif collection == "ended-sessions":
             subtree = "/" if value.get("name") else value.get("application", "")
@@ -144,6 +144,7 @@ class _Filter:
 
     def _scrub(self, notification: Json, message: str) -> Json:
         check, subject = notification["alert"], notification["subject"]
+        notification = notification | {"subject_name": "", "further_names": []}  # A group has other subjects too.
         kind = "application" if check == "application" else "znode" if subject.startswith("/") else ""
         if not self._overlaps(find_problem_subtree(notification | {"check": check, "subject_kind": kind})):
             return notification

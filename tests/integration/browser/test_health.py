@@ -115,16 +115,22 @@ def test_killed_server_is_a_problem_and_then_a_past_incident(operator: Page, vie
     expect(viewer.find(".incident-page")).to_have_count(0)
 
 
+def test_link_to_an_unknown_incident_opens_health(viewer: Page) -> None:
+    viewer.expected_errors.add("404")
+    viewer.open("/health?incident=0123456789ab")
+    expect(viewer.find(".health-page:not(.incident-page) > header")).to_contain_text("another bridge")
+
+
 @pytest.mark.thorough
-def test_problem_of_a_vanished_service_is_dismissed(operator: Page, demo: Demo) -> None:
+def test_problem_of_a_vanished_application_is_dismissed(operator: Page, demo: Demo) -> None:
     page = operator.open("/health")
     with demo.zookeeper() as client:
-        client.create("/billing/1", b'{"name":"billing","id":"1","address":"h"}', ephemeral=True, makepath=True)
+        server = client.create("/billing/serverUri=h:1;sequence=", ephemeral=True, sequence=True, makepath=True)
         page.wait_until(
             "the provider is seen",
             lambda: page.request("GET", "/api/events?kind=member-joined&path=/billing").value["events"],
         )
-        client.delete("/billing/1")
+        client.delete(server)
         page.open("/health?problem=application:/billing")
         expect(page.button("Silence…", exact=True)).to_be_visible()
         expect(page.button("Dismiss…")).to_have_count(0)

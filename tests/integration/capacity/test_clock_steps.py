@@ -298,12 +298,26 @@ async def join_separate_servers(run: Run) -> None:
     await run.wait(20)
 
 
+async def lose_dubbo_provider(run: Run) -> None:
+    url = "/dubbo/org.Shop/{}s/dubbo%3A%2F%2Fh%3Fapplication%3Dshop"
+    run.cluster.put(url.format("consumer"), owner=1)
+    provider = run.cluster.put(url.format("provider"), owner=2).path
+    await run.wait(3)
+    run.cluster.delete(provider)
+    await run.wait(25)
+    await run.restart_bridge()
+    await run.wait(5)
+    run.cluster.put(provider, owner=3)
+    await run.wait(15)
+
+
 Scenario = Callable[[Run], Awaitable[None]]
 
 # Each scenario, with an event that shows that it has had its effect.
 SCENARIOS: dict[Scenario, str] = {
     lose_kafka_znode: "problem-resolved",
     lose_kafka_controller: "problem-resolved",
+    lose_dubbo_provider: "problem-resolved",
     expire_sessions: "problem-started",
     lose_follower: "problem-resolved",
     lose_quorum: "quorum-restored",

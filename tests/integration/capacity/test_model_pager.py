@@ -11,13 +11,13 @@ import os
 from collections.abc import Coroutine
 from typing import Any, NamedTuple
 
-import msgspec
 from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule, run_state_machine_as_test
 from msgspec.structs import replace
 
 from tests.support.simulated_cluster import START_MS, SimulatedCluster
+from tests.support.simulated_disk import Disk
 from tests.unit.zkbridge.features.health.fake_monitor import OUTAGE, SIZE, SLOW, FakeMonitor
 from zkbridge.features.health.check import CheckResult
 from zkbridge.features.notifications.failures import Failure, Outcome
@@ -25,7 +25,6 @@ from zkbridge.features.notifications.messages import Notification, derive_key, f
 from zkbridge.features.notifications.notifier import NotificationConfig
 from zkbridge.protocol.alerts import Route
 from zkbridge.protocol.problems import SEVERITIES, CreateSilence, DismissProblem, EndSilence, Problem, Severity
-from zkbridge.storage.records import Collection
 
 CAUSE = OUTAGE.get_problem_id("ensemble")
 FLOOD = [f"/{number}" for number in range(13)]
@@ -62,33 +61,6 @@ class Pager:
                 assert body["message"].endswith(tuple(self.offered[key])), "the resolution quotes something else"
         await asyncio.sleep(0)  # Anything can happen before the response arrives.
         return None if mode == "up" else Failure(mode, Outcome.REJECTED if mode == "rejects" else Outcome.UNKNOWN)
-
-
-class Disk:
-    """A `RecordStore` without threads. It saves only when asked to, so a crash loses everything else."""
-
-    def __init__(self, saved: dict[str, bytes], now_ms: float) -> None:
-        self.saved = saved
-        self.is_save_due = False
-        self._now_ms = now_ms
-        self._collections: list[Collection[Any]] = []
-        self._versions: dict[str, object] = {}
-
-    def register(self, collection: Collection[Any]) -> None:
-        self._collections.append(collection)
-        if content := self.saved.get(collection.name):
-            collection.restore(msgspec.json.decode(content, type=dict[str, collection.value_type]), self._now_ms)
-
-    def save_soon(self) -> None:
-        self.is_save_due = True
-
-    def save(self) -> None:
-        self.is_save_due = False
-        for collection in self._collections:
-            if self._versions.get(collection.name) != (version := collection.get_version()):
-                self._versions[collection.name] = version
-                values = {key: record.value for key, record in collection.list_records().items()}
-                self.saved[collection.name] = msgspec.json.encode(values)
 
 
 class ModelSilence(NamedTuple):
@@ -145,6 +117,9 @@ class Paging(RuleBasedStateMachine):
         problem = check.build_problem(severity, subject, message, caused_by=CAUSE if check is SLOW else "")
         self.conditions[problem.id] = replace(problem, members=tuple(members))
 
+    def silence(self, request: CreateSilence) -> str:
+        return self.health.silence(request.to_silence(self.health.tracker.active, "", self.now), self.now).id
+
     def is_silenced(self, problem: Problem) -> bool:
         return any(silence.covers(problem, self.now) for silence in self.silences)
 
@@ -192,7 +167,7 @@ class Paging(RuleBasedStateMachine):
     @rule(index=st.integers(0, 3))
     def silence_problem(self, index: int) -> None:
         problem = self.health.tracker.active[index % len(self.health.tracker.active)]
-        silence_id = self.health.silence(CreateSilence("Known", problem=problem.id), self.now).id
+        silence_id = self.silence(CreateSilence("Known", problem=problem.id))
         end_ms = self.now + 7_200_000
         self.silences.append(ModelSilence(silence_id, self.now, end_ms, problem.check, problem.subject, problem))
 
@@ -205,7 +180,7 @@ class Paging(RuleBasedStateMachine):
     def plan_silence(self, check: str, subject: str, delay_ms: float, seconds: int) -> None:
         start_ms = self.now + delay_ms
         request = CreateSilence("Planned", check=check, subject=subject, starts_at=start_ms, duration_seconds=seconds)
-        silence_id = self.health.silence(request, self.now).id
+        silence_id = self.silence(request)
         self.silences.append(ModelSilence(silence_id, start_ms, start_ms + seconds * 1_000, check, subject))
 
     @precondition(lambda self: self.silences)
@@ -242,7 +217,9 @@ class Paging(RuleBasedStateMachine):
             assert problem is not None, "a problem that has ended was sent"
             assert not self.is_silenced(problem), "a silenced problem was sent"
         elif problem is not None and not is_group(body):
-            assert problem.since != body["since"], "an active problem was resolved"
+            has_eased = rank(problem.severity) < rank(body["severity"]) or body["message"].startswith("Now ")
+            assert problem.since != body["since"] or has_eased, "an active problem was resolved"
+            assert problem.since != body["since"] or not body["message"].startswith("Resolved")
 
     @rule()
     def settle(self) -> None:
@@ -250,21 +227,24 @@ class Paging(RuleBasedStateMachine):
             self.evaluate(SETTLE_STEP_MS)
         self.exchange("up", 200)
         assert not self.outbox.delivery.queued
-        groups = {body["alert"]: body for body in self.pager.open.values() if is_group(body)}
+        groups = {(body["alert"], body["severity"]) for body in self.pager.open.values() if is_group(body)}
         singles = {
-            f"{body['alert']}:{body['subject']}": body for body in self.pager.open.values() if not is_group(body)
+            (f"{body['alert']}:{body['subject']}", body["severity"])
+            for body in self.pager.open.values()
+            if not is_group(body)
         }
         active = {key: problem for key, problem in self.conditions.items() if problem.severity != "advice"}
-        assert singles.keys() <= active.keys(), "an alert is open for a problem that has ended"
-        ungrouped = {problem.check for key, problem in active.items() if key not in singles}
-        assert groups.keys() <= ungrouped, "a group is open without members"
+        # A warning may stay open while its problem is critical.
+        allowed = {(key, severity) for key, item in active.items() for severity in ("warning", item.severity)}
+        assert singles <= allowed, "an alert is open for a problem that has ended or eased"
+        ungrouped = {(active[key].check, severity) for key, severity in allowed - singles}
+        assert groups <= ungrouped, "a group is open without members"
         for key, problem in active.items():
             cause = active.get(problem.caused_by)
             is_covered = cause is not None and rank(cause.severity) >= rank(problem.severity)
             if rank(problem.severity) >= rank(self.routed) and not is_covered and not self.is_silenced(problem):
-                alert = singles.get(key) or groups.get(problem.check)
-                assert alert is not None, "an active problem has no open alert"
-                assert rank(alert["severity"]) >= rank(problem.severity), "an escalation was not sent"
+                is_open = (key, problem.severity) in singles or (problem.check, problem.severity) in groups
+                assert is_open, "an active problem has no open alert of its severity"
 
     def teardown(self) -> None:
         if hasattr(self, "pager"):
@@ -274,7 +254,7 @@ class Paging(RuleBasedStateMachine):
 
 
 def is_group(body: dict[str, Any]) -> bool:
-    return body["key"] != derive_key("prod", f"{body['alert']}:{body['subject']}")
+    return body["key"] != derive_key("prod", f"{body['alert']}:{body['subject']}", body["severity"])
 
 
 def test_open_alerts_of_the_pager_converge_on_the_active_problems() -> None:

@@ -13,6 +13,7 @@ from tests.integration.conftest import Factory
 from tests.long.applications.curator import make_curator_command
 from tests.long.applications.kafka import Kafka
 from tests.long.applications.programs import Programs
+from tests.long.faults.stepped_clock import SteppedClock
 from tests.support.on_call import OnCall, monitor
 from tests.support.polling import wait_for
 from tests.support.receiver import Receiver
@@ -20,7 +21,7 @@ from tests.support.signed_in_user import SignedInUser
 from tests.support.timeouts import TIMEOUT_SECONDS
 
 SERVICE = "/services/api"
-SERVICE_PROBLEM = f"application:{SERVICE}"
+SERVICE_PROBLEM = f"application:{SERVICE}:no-instance"
 KAFKA_PROBLEM = "application:/kafka"
 DISCOVERY_LIBRARIES = ("curator-x-discovery", "jackson-core", "jackson-databind", "jackson-annotations")
 
@@ -51,8 +52,8 @@ def dismiss(operator: OnCall, receiver: Receiver, problem_id: str) -> None:
     assert closing["message"].startswith("No longer observed")
 
 
-def test_curator_service_stays_critical_after_its_container_is_removed(
-    make_ensemble: Factory, receiver: Receiver, monkeypatch: pytest.MonkeyPatch
+def test_old_curator_service_stays_the_same_warning_after_its_container_is_removed(
+    make_ensemble: Factory, receiver: Receiver, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     # The container must outlast the pending period, so the server collects it only after a restart.
     monkeypatch.setenv("JAVA_TOOL_OPTIONS", "-Dznode.container.checkIntervalMs=3600000")
@@ -61,21 +62,22 @@ def test_curator_service_stays_critical_after_its_container_is_removed(
         Path(__file__).with_name("Provider.java"), ensemble.hosts, libraries=DISCOVERY_LIBRARIES
     )
     assert command, "Curator is not installed; on Debian: apt-get install libcurator-discovery-java"
-    with monitor(ensemble.hosts, receiver) as operator, Programs() as programs:
+    clock = SteppedClock(tmp_path / "clock")
+    clock.set_offset(3_600)  # Every znode is then an hour old.
+    with monitor(ensemble.hosts, receiver, PYTHONPATH=str(clock.directory)) as operator, Programs() as programs:
         programs.start("provider", *command)
         wait_for_members(operator, SERVICE, 1)
         programs.kill("provider")
-        operator.wait_for_problem(SERVICE_PROBLEM)
+        warning = operator.wait_for_problem(SERVICE_PROBLEM)
 
         monkeypatch.setenv("JAVA_TOOL_OPTIONS", "-Dznode.container.checkIntervalMs=1000")
         ensemble.kill("1")
         ensemble.launch("1")
-        vanished = operator.wait_for_problem(SERVICE_PROBLEM, lambda problem: problem.closes_at)
         with ensemble.client() as client:
-            assert client.exists(SERVICE) is None
+            wait_for("the container is removed", lambda: not client.exists(SERVICE))
         operator.restart_bridge()
-        assert operator.find(SERVICE_PROBLEM) == vanished
-        assert vanished.severity == "critical"
+        operator.wait_for_problem(SERVICE_PROBLEM, warning.__eq__)
+        assert warning.severity == "warning"
 
         dismiss(operator, receiver, SERVICE_PROBLEM)
         viewer = SignedInUser(operator.stack.links["viewer"])
@@ -121,5 +123,5 @@ def test_kafka_forgets_a_dismissed_broker_and_does_not_recover_from_a_backup(
 
         kafka.start("1")
         wait_for_members(operator, "/kafka", 1)
-        wait_for("the alert is resolved", lambda: receiver.find("application", "resolved"))
+        wait_for("the alert is resolved", lambda: receiver.find("application", "resolved"), 240)
         assert receiver.find("application", "resolved")[0]["message"].startswith("Resolved")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import signal
+import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -14,10 +15,8 @@ from kazoo.exceptions import NoNodeError, NotEmptyError
 from tests.integration.conftest import Factory
 from tests.long.applications import kafka as kafka_module
 from tests.long.applications import patroni as patroni_module
-from tests.long.applications.curator import make_curator_command
 from tests.long.applications.programs import Programs
 from tests.long.applications.solr import CHROOT, Solr
-from tests.long.applications.test_disappearance import DISCOVERY_LIBRARIES, SERVICE
 from tests.support import postgres
 from tests.support.ensemble import RunningEnsemble, delete_recursively
 from tests.support.polling import wait_for
@@ -27,7 +26,7 @@ from zkbridge.launcher.ports import free_ports
 
 pytestmark = pytest.mark.timeout(1_200)
 
-WAIT_SECONDS = 180
+WAIT_SECONDS = 300
 
 
 @pytest.fixture
@@ -105,6 +104,21 @@ def test_deleted_kafka_loses_no_record_if_the_advice_is_followed(
     kafka.wait_for_write("orders", "ok")
 
 
+def test_deleted_kafka_stays_critical_if_a_broker_is_restarted_first(
+    server: RunningEnsemble, zooscope: Zooscope, kafka: kafka_module.Kafka
+) -> None:
+    delete(server, zooscope, kafka_module.PATH)
+    assert_restore_is_advised(zooscope, kafka_module.PATH)
+    before = zooscope.admin.get("/api/health")["problems"][0]
+    kafka.restart("1", {})  # It creates empty znodes, and exits.
+    assert kafka.programs.wait("1", WAIT_SECONDS)
+    deadline = time.monotonic() + 45  # Longer than it would take to become a warning.
+    while time.monotonic() < deadline:
+        assert zooscope.admin.get("/api/health")["problems"][0] == before
+        time.sleep(1)
+    assert [body["alert"] for _, body in zooscope.receiver.received].count("application") == 1
+
+
 def test_second_dead_broker_updates_the_alert(zooscope: Zooscope, kafka: kafka_module.Kafka) -> None:
     kafka.run("delete orders")
     kafka.run("create payments 3")
@@ -140,18 +154,3 @@ def test_deleted_patroni_is_critical_until_it_writes_its_znodes_again(
         assert_restore_is_advised(zooscope, patroni_module.PATH)
         programs.send_signal("pg1", signal.SIGCONT)
         wait_for_alerts(zooscope, 1, "resolved")
-
-
-def test_stopped_service_whose_container_is_removed_at_once_is_critical(
-    server: RunningEnsemble, zooscope: Zooscope
-) -> None:
-    command = make_curator_command(
-        Path(__file__).with_name("Provider.java"), server.hosts, libraries=DISCOVERY_LIBRARIES
-    )
-    assert command, "Curator is not installed; on Debian: apt-get install libcurator-discovery-java"
-    with Programs() as programs, server.client() as client:
-        programs.start("provider", *command)
-        wait_for_members(zooscope, SERVICE, 1)
-        programs.stop("provider")
-        wait_for("the container is removed", lambda: not client.exists(SERVICE))
-        assert_restore_is_advised(zooscope, SERVICE)

@@ -12,7 +12,7 @@ from __future__ import annotations
 import contextlib
 import math
 import re
-from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence, Set
 from functools import lru_cache
 from typing import Any, Generic, NamedTuple, TypeVar
 
@@ -412,6 +412,27 @@ def _extract_strings(message: bytes, depth: int = 4) -> Iterator[str]:
                 yield from _extract_strings(value, depth - 1)
 
 
+class Interfaces(NamedTuple):
+    """What a Dubbo registry shows now. Each key is a version and group of an interface, such as 'group/org.Shop:1.0'.
+
+    The key '*/org.Shop:*' stands for the instances that provide the interface, because their versions are unknown.
+    """
+
+    # The keys that providers' URLs match, and those of instances, each with one of their applications.
+    providers: Mapping[str, str] = {}
+    # The keys that have a provider of any kind, including '*/org.Shop:*' if any version has, and
+    # those for which Zooscope cannot tell.
+    provided: Set[str] = frozenset()
+    unknown: Set[str] = frozenset()
+    # The keys that have consumers but no provider, each with the key of its interface's instances.
+    unprovided: Mapping[str, str] = {}
+    # Those of them whose znodes show that their interface has had a provider.
+    once_provided: Set[str] = frozenset()
+    # The applications that provide something.
+    applications: Set[str] = frozenset()
+    has_consumers: bool = False
+
+
 class ApplicationStatus(NamedTuple):
     """The result of a declaration's ``read`` function."""
 
@@ -471,6 +492,8 @@ class ApplicationStatus(NamedTuple):
     first_by_name: ZnodeView | None = None
     # The leader of each shard by the shard's name, or '' while it has none. Changes become events.
     shard_leaders: Mapping[str, str] = {}
+    # Only for Dubbo. `zkbridge.features.health.providers` decides which of them are problems.
+    interfaces: Interfaces | None = None
 
 
 def read_text_names(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus:

@@ -18,6 +18,7 @@ from zkbridge.features.applications.budget import CpuBudget
 from zkbridge.features.applications.declarations import (
     Declaration,
     DeclarationIndex,
+    Interfaces,
     ReadContext,
     expand_pattern,
 )
@@ -401,6 +402,11 @@ class ApplicationDetector:
         """Return `ApplicationStatus.shard_leaders` for each group that was evaluated since the last call."""
         return self._builder.pop_shard_leaders()
 
+    @property
+    def interfaces(self) -> Mapping[str, Interfaces]:
+        """The interfaces of each Dubbo registry that has been read. An evaluation replaces its value."""
+        return self._builder.interfaces
+
     def get_declaration(self, path: str) -> Declaration | None:
         return self._reader.get_declaration(path)
 
@@ -449,10 +455,15 @@ class ApplicationDetector:
         return len(self._matches.ephemerals.get(path, ()))
 
     def count_members(self, path: str) -> int:
-        """Return the group's number of members, or the number of ephemerals and services if there is no group."""
+        """Return the group's number of members, or the number of ephemerals and services if there is no group.
+
+        The disabled instances of a service do not count.
+        """
         group = self._groups.get(path)
         if group is None or len(group.members) >= MAX_MEMBERS:
             return self.count_ephemerals(path)
+        if group.is_service:
+            return sum(not member.note for member in group.members)
         return sum(bool(member.session) for member in group.members) if group.is_queue else len(group.members)
 
     def main_group(self) -> str:

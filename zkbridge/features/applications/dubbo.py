@@ -9,26 +9,30 @@ from __future__ import annotations
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Set
 from functools import lru_cache
-from operator import attrgetter, itemgetter
+from operator import itemgetter
 from typing import NamedTuple
 from urllib.parse import unquote
 
 from msgspec.structs import replace
 
-from zkbridge.features.applications.declarations import ApplicationStatus, Declaration, ZnodeView
+from zkbridge.common.abbreviation import abbreviate_key
+from zkbridge.features.applications.declarations import ApplicationStatus, Declaration, Interfaces, ZnodeView
 from zkbridge.features.applications.recipes import SERVICE_DISCOVERY
 from zkbridge.features.applications.tables import Row, Table
 from zkbridge.model.text import format_count
 from zkbridge.protocol.application_tables import TableColumn
-from zkbridge.protocol.groups import ApplicationProblem
 from zkbridge.protocol.problems import HealthStatus
 
 # A name or a mapping can be a megabyte long, so only this much of each part is used.
 _MAX_URL_CHARS = 64_000
 _MAX_PART_CHARS = 400
 _MAX_APPLICATIONS_PER_INTERFACE = 50
+_MAX_KEY_CHARS = 150
+
+# A row that depends on the URLs of other interfaces is rebuilt this often.
+_ROW_REFRESH_MS = 10_000
 
 # Captures 'host:port' in a percent-encoded URL. Decoding each whole URL first would be too slow for a large registry.
 _URL_AUTHORITY = re.compile(r"(?::|%3A)%2F%2F(.*?)(?:%2F|%3F|\?|\Z)", re.IGNORECASE | re.DOTALL)
@@ -55,18 +59,48 @@ class _Service(NamedTuple):
     interface: str
     version: str
     group: str
-    # None if there is no known provider, but there may be instances that Zooscope cannot see.
-    provider_count: int | None
+    provider_count: int
     consumer_count: int
+    # The application of one of the providers.
+    application: str
+    # Whether some of the providers have a URL.
+    has_urls: bool
     # Whether all providers have persistent znodes, as with dynamic=false. Those outlive their processes.
     is_static: bool
     # Whether an application is known to provide it as instances.
     is_mapped: bool
+    # Whether there may be providers that Zooscope cannot see.
+    is_uncertain: bool
+    # Whether the interface has a mapping, or has ever had a provider's URL.
+    was_provided: bool
+    # Whether the mappings may be in another metadata center.
+    may_lack_mapping: bool
+    # Whether some of the providers are instances without a URL.
+    has_instances: bool = False
 
     @property
     def key(self) -> str:
-        """The name that Dubbo's own tools use, such as 'group/org.Shop:1.0.0'."""
-        return f"{self.group}{self.group and '/'}{self.interface}{self.version and ':'}{self.version}"
+        return _format_key(self.interface, self.version, self.group)
+
+
+class _Instances(NamedTuple):
+    """The instances of the applications that are mapped to an interface."""
+
+    interface: str
+    # The addresses of those that have also registered a URL for it.
+    with_url: tuple[str, ...]
+    # The address and the application of each of the others.
+    without_url: tuple[tuple[str, str], ...]
+
+
+def _format_key(interface: str, version: str, group: str) -> str:
+    """Return the name that Dubbo's own tools use, such as 'group/org.Shop:1.0.0'."""
+    return abbreviate_key(f"{group}{group and '/'}{interface}{version and ':'}{version}", _MAX_KEY_CHARS)
+
+
+def get_interface_key(key: str) -> str:
+    """Return '*/org.Shop:*' for 'group/org.Shop:1.0.0'."""
+    return _format_key(key.rpartition("/")[2].partition(":")[0], _ANY, _ANY)
 
 
 def _get_address(url: str) -> str:
@@ -93,18 +127,44 @@ def _list_instances(root: ZnodeView, application: str) -> list[str] | None:
     return []
 
 
-def _mark_unknown_providers(root: ZnodeView, services: Iterable[_Service]) -> list[_Service]:
-    """Make the providers unknown where they would be instances, unless Zooscope has seen /services.
+def _has_seen_instances(root: ZnodeView) -> bool:
+    """Return whether Zooscope has seen /services, without which it does not know where the instances are.
 
     ZooKeeper removes that container after the last instance has left, but the instances could also be elsewhere.
     """
     place = root.parent["services"]
     is_known = place.was_ever("exists", not (place.is_hidden or root.parent.is_unreadable) and place)
-    is_known |= root.name != "dubbo"  # It has its own `group`, which is then that place.
+    return is_known or root.name != "dubbo"  # It has its own `group`, which is then that place.
+
+
+def _add_instances(root: ZnodeView, counted: Iterable[_Service | _Instances], with_urls: Set[str]) -> list[_Service]:
+    """Count the instances as providers, except those that have URLs only for other interfaces.
+
+    ZooKeeper does not show what an instance provides, and Dubbo never removes a mapping. An instance that was excluded
+    stays so, because it has a session of its own, and can outlast its URLs by some seconds.
+    """
+    services: list[_Service] = []
+    candidates = {}
+    for item in counted:
+        if isinstance(item, _Service):
+            services.append(item)
+        elif item.without_url:
+            candidates[item.interface] = item.without_url
+    addresses = {address for instances in candidates.values() for address, _ in instances}
+    excluded = {address for address in addresses if root.was_ever(f"URL of {address}", address in with_urls)}
+    applications = {
+        interface: [application for address, application in instances if address not in excluded]
+        for interface, instances in candidates.items()
+    }
     return [
-        service
-        if is_known or service.provider_count or not service.is_mapped
-        else service._replace(provider_count=None)
+        service._replace(
+            provider_count=service.provider_count + len(names),
+            application=service.application or names[0],
+            is_static=False,
+            has_instances=True,
+        )
+        if (names := applications.get(service.interface))
+        else service
         for service in services
     ]
 
@@ -114,9 +174,6 @@ def _list_applications(root: ZnodeView, interface: str, consumers: list[ZnodeVie
     mapping = root["mapping"][interface]
     if mapping.is_hidden or root["mapping"].is_unreadable or (mapping and mapping.is_withheld):
         return None
-    is_dubbo_3 = root["mapping"].is_absent and any(_get_parameter(url.name, "release") >= "3" for url in consumers)
-    if is_dubbo_3 and root.parent["services"]:
-        return None  # It keeps its mappings in another metadata center.
     # Dubbo 2.7 has a child for each application instead of a list, and a consumer can name applications itself.
     lists = [mapping.data[: _MAX_PART_CHARS * _MAX_APPLICATIONS_PER_INTERFACE].decode(errors="replace"), *mapping.names]
     lists += {_get_parameter(url.name, "provided-by") for url in consumers}
@@ -124,46 +181,75 @@ def _list_applications(root: ZnodeView, interface: str, consumers: list[ZnodeVie
     return sorted(names) if len(names) <= _MAX_APPLICATIONS_PER_INTERFACE else None
 
 
-def _read_interface(root: ZnodeView, znode: ZnodeView) -> Iterator[_Service]:
-    """Yield each version and group that is consumed or provided. They match as in Dubbo's UrlUtils.isMatch."""
+def _read_interface(root: ZnodeView, znode: ZnodeView) -> Iterator[_Service | _Instances]:
+    """Yield the instances, and each version and group that is consumed or provided, without counting the instances.
+
+    Versions and groups match as in Dubbo's UrlUtils.isMatch.
+    """
     interface = unquote(znode.name[:_MAX_PART_CHARS])
     directory = znode["providers"]
     if not (directory or znode["consumers"]):
         return
     consumers = list(znode["consumers"])
     applications = _list_applications(root, interface, consumers)
-    instance_lists = [None] if applications is None else [_list_instances(root, name) for name in applications]
-    instances = {address for addresses in instance_lists for address in addresses or ()}
-    is_uncertain = (
-        None in instance_lists or directory.is_unreadable or directory.is_hidden or directory.has_hidden_children
-    )
-    # The processes that match each version and group. A persistent URL counts as a process of its own.
-    providers: defaultdict[tuple[str, str], set[int | str]] = defaultdict(set)
-    consumers_by_key: dict[tuple[str, str], set[int]] = {}
+    instance_lists = {name: _list_instances(root, name) for name in applications or ()}
+    instances: dict[str, str] = {
+        address: name for name, addresses in instance_lists.items() for address in addresses or ()
+    }
+    is_uncertain = applications is None or None in instance_lists.values()
+    is_uncertain |= directory.is_unreadable or directory.is_hidden or directory.has_hidden_children
+    # A URL of each process that matches a version and group. A persistent URL counts as a process of its own.
+    providers: defaultdict[tuple[str, str], dict[int | str, str]] = defaultdict(dict)
+    registered = set()
+    with_url = []
     for url in directory.names:
-        # ZooKeeper does not show which versions an instance has, unless the same process has also registered URLs.
-        if instances:
-            instances.discard(_get_address(url))
+        if instances and (address := _get_address(url)) in instances:
+            del instances[address]
+            with_url.append(address)
         if _get_parameter(url, "enabled") != "false":
             version, group = _get_parameter(url, "version"), _get_parameter(url, "group")
-            consumers_by_key.setdefault((version, group), set())
+            registered.add((version, group))
             process = directory[url].owner or url
             for key in ((version, group), (_ANY, group), (version, _ANY), (_ANY, _ANY)):
-                providers[key].add(process)
+                providers[key][process] = url
+    if instances or with_url:
+        yield _Instances(interface, tuple(with_url), tuple(instances.items()))
+    consumers_by_key: dict[tuple[str, str], set[int]] = {key: set() for key in registered}
     for consumer in consumers:
         key = _get_parameter(consumer.name, "version"), _get_parameter(consumer.name, "group")
         consumers_by_key.setdefault(key, set()).add(consumer.owner)
-    if instance_lists and not consumers_by_key:
+    is_dubbo_3 = root["mapping"].is_absent and any(_get_parameter(url.name, "release") >= "3" for url in consumers)
+    may_lack_mapping = is_dubbo_3 and bool(root.parent["services"])
+    is_mapped = applications != []
+    if is_mapped and not consumers_by_key:
         consumers_by_key["", ""] = set()
+    was_provided = bool(directory.znode.cversion or directory.child_count or root["mapping"][interface])
     for (version, groups), owners in sorted(consumers_by_key.items()):
-        matching = {process for group in groups.split(",") for process in providers.get((version, group), ())}
-        count = len(matching) + len(instances)
-        is_static = bool(matching) and not instances and all(isinstance(process, str) for process in matching)
-        known_count = count or (None if is_uncertain else 0)
-        yield _Service(interface, version, groups, known_count, len(owners), is_static, bool(instance_lists))
+        matching: dict[int | str, str] = {}
+        for group in groups.split(","):
+            matching |= providers.get((version, group), {})
+        yield _Service(
+            interface,
+            version,
+            groups,
+            provider_count=len(matching),
+            consumer_count=len(owners),
+            application=_get_parameter(next(iter(matching.values()), ""), "application"),
+            has_urls=bool(matching),
+            is_static=bool(matching) and all(isinstance(process, str) for process in matching),
+            is_mapped=is_mapped,
+            is_uncertain=is_uncertain,
+            was_provided=was_provided,
+            may_lack_mapping=may_lack_mapping,
+        )
 
 
-def _count_services(directory: ZnodeView) -> Counter[_Service]:
+def _is_unknown(service: _Service, has_seen_instances: bool) -> bool:
+    may_be_elsewhere = service.may_lack_mapping or (service.is_mapped and not has_seen_instances)
+    return not service.provider_count and (service.is_uncertain or may_be_elsewhere)
+
+
+def _count_services(directory: ZnodeView) -> Counter[_Service | _Instances]:
     """Read an interface once, although it can have both `providers` and `consumers`."""
     interface = directory.parent
     is_repeat = directory.name == "consumers" and interface["providers"]
@@ -171,15 +257,59 @@ def _count_services(directory: ZnodeView) -> Counter[_Service]:
 
 
 def _list_rows(root: ZnodeView, znode: ZnodeView) -> Iterator[Row]:
-    for service in _mark_unknown_providers(root, _read_interface(root, znode)):
-        state: HealthStatus = "healthy"
-        status = "Provided"
-        if service.provider_count is None or service.is_static:
-            state, status = "unknown", "Only persistent providers" if service.is_static else "Unknown"
-        elif not service.provider_count:
-            state, status = ("critical", "No provider") if service.consumer_count else ("unknown", "Not in use")
-        values = (service.version or None, service.group or None, service.provider_count, service.consumer_count)
-        yield INTERFACES.make_row(znode.path, state, status, service.interface, *values)
+    counted = list(_read_interface(root, znode))
+    if znode["providers"].znode.cversion and any(isinstance(item, _Instances) and item.without_url for item in counted):
+        root.has_passed(root.now_ms + _ROW_REFRESH_MS)
+    has_seen_instances = _has_seen_instances(root)
+    for service in _add_instances(root, counted, frozenset()):  # `_read_registry` has recorded who has URLs.
+        is_unknown = _is_unknown(service, has_seen_instances)
+        state: HealthStatus = "unknown"
+        if is_unknown or service.is_static:
+            status = "Unknown" if is_unknown else "Only persistent providers"
+        elif service.provider_count:
+            state, status = "healthy", "Provided"
+        elif service.consumer_count and service.was_provided:
+            state, status = "critical", "No provider"
+        else:
+            status = "Never provided" if service.consumer_count else "Not in use"
+        counts = (None if is_unknown else service.provider_count, service.consumer_count)
+        yield INTERFACES.make_row(
+            znode.path, state, status, service.interface, service.version or None, service.group or None, *counts
+        )
+
+
+def _summarize(services: list[_Service], urls: Iterable[ZnodeView], *, has_seen_instances: bool) -> Interfaces:
+    """``urls`` has one URL of each process."""
+    providers, unprovided = {}, {}
+    provided: set[str] = set()
+    unknown: set[str] = set()
+    once_provided = set()
+    applications = {_get_parameter(url.name, "application") for url in urls if "/providers/" in url.path}
+    for service in services:
+        key, any_key = service.key, _format_key(service.interface, _ANY, _ANY)
+        if service.provider_count:
+            provided.update((key, any_key))
+            applications.add(service.application)
+            if service.has_instances:
+                providers[any_key] = service.application
+            if service.has_urls:
+                providers[key] = service.application
+        elif service.is_uncertain:
+            unknown.update((key, any_key))
+        elif service.consumer_count:
+            # If there may be instances elsewhere, only a remembered provider shows that something is missing.
+            unprovided[key] = any_key
+            if service.was_provided and not _is_unknown(service, has_seen_instances):
+                once_provided.add(key)
+    return Interfaces(
+        providers,
+        provided=provided,
+        unknown=unknown - provided,
+        unprovided=unprovided,
+        once_provided=once_provided,
+        applications=applications,
+        has_consumers=any(service.consumer_count for service in services),
+    )
 
 
 def _name_process(urls: list[ZnodeView]) -> tuple[ZnodeView, str]:
@@ -193,9 +323,12 @@ def _read_registry(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStat
     urls_by_session: defaultdict[int, list[ZnodeView]] = defaultdict(list)
     for url in matches:
         urls_by_session[url.owner].append(url)
-    services = _mark_unknown_providers(root, sorted(root.totals, key=attrgetter("key")))
+    members = sorted(map(_name_process, urls_by_session.values()), key=itemgetter(1))
+    with_urls = {address for item in root.totals if isinstance(item, _Instances) for address in item.with_url}
+    services = sorted(_add_instances(root, root.totals, with_urls))
+    has_seen_instances = _has_seen_instances(root)
     consumed = [service for service in services if service.consumer_count]
-    unknown = [service.key for service in consumed if service.provider_count is None]
+    unknown = [service.key for service in consumed if _is_unknown(service, has_seen_instances)]
     is_in_use = matches or any(service.provider_count for service in services)
     sentences = [f"{format_count(len({service.interface for service in services}), 'interface')}."] if is_in_use else []
     if static_count := sum(service.is_static for service in consumed):
@@ -204,21 +337,12 @@ def _read_registry(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStat
     if unknown:
         sentences.append(f"Zooscope cannot see the providers of {format_count(len(unknown), 'interface')}.")
     return ApplicationStatus(
-        sorted(map(_name_process, urls_by_session.values()), key=itemgetter(1)),
+        members,
         message=" ".join(sentences),
-        problems=[
-            ApplicationProblem(
-                f"{service.key} has {format_count(service.consumer_count, 'consumer')}, but no provider.",
-                "Start a provider with that version and group, or stop the consumers.",
-                "critical",
-                key=service.key,
-            )
-            for service in consumed
-            if service.provider_count == 0
-        ],
+        interfaces=_summarize(services, (url for url, _ in members), has_seen_instances=has_seen_instances),
         unchecked_keys=unknown,
         needs_all_members=False,
-        may_be_empty=any(service.provider_count != 0 for service in services),
+        may_be_empty=True,
     )
 
 

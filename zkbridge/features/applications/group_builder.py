@@ -16,6 +16,7 @@ from zkbridge.features.applications.deadlines import Deadlines
 from zkbridge.features.applications.declarations import (
     ApplicationStatus,
     Declaration,
+    Interfaces,
     ReadContext,
     ZnodeView,
 )
@@ -23,7 +24,7 @@ from zkbridge.features.applications.dependencies import DependencyTracker
 from zkbridge.features.applications.known import KnownApplications
 from zkbridge.features.applications.matches import MatchIndex
 from zkbridge.features.applications.members import MAX_MEMBERS, HostNames, make_member
-from zkbridge.features.applications.registry import RECIPES
+from zkbridge.features.applications.registry import RECIPES, SERVICES
 from zkbridge.features.applications.required_znodes import RequiredZnodes
 from zkbridge.features.applications.roles import CONTESTED_REASON, CONTESTED_REMEDY, Role
 from zkbridge.features.applications.tallies import Tallies
@@ -67,10 +68,7 @@ _DEFERRED_MESSAGE = "The status may be out of date: Zooscope is still analyzing 
 _FAILED_MESSAGE = "Analyzing this application failed. See the bridge's log."
 _ELECTION_REMEDY = "Check that a candidate is running, and read its log to see why it does not take over."
 _EXCESS_REMEDY = "Open the application's page, or solve the listed problems to see the next ones."
-_STOPPED_REMEDY = (
-    "Check that the application's processes are running and can reach ZooKeeper, and read their logs. If the "
-    "application has been retired, delete its znodes and dismiss this problem."
-)
+_STOPPED_REMEDY = "Start the application's processes. If they run, read in their logs why they are not registered."
 
 
 class GroupBuilder:
@@ -110,6 +108,8 @@ class GroupBuilder:
         # so each may be old or may be about to end. `undecided_groups` lists the groups that have such znodes.
         self._first_suspects: dict[str, set[str]] = {}
         self._shard_leaders: dict[str, Mapping[str, str]] = {}
+        # By Dubbo registry, the result of its last evaluation that had counted all interfaces.
+        self.interfaces: dict[str, Interfaces] = {}
         # By group, the keys of its listed problems, and of those that it may have although they are not listed.
         self._listed_keys: dict[str, set[str]] = {}
         self.unlisted_keys: dict[str, set[str]] = {}
@@ -148,6 +148,7 @@ class GroupBuilder:
     def forget(self, path: str) -> None:
         for table in (self._electing_since, self._deadlines, self._faults, self._roles, self._first_suspects):
             table.pop(path, None)
+        self.interfaces.pop(path, None)
         self._listed_keys.pop(path, None)
         self.unlisted_keys.pop(path, None)
         self._required_znodes.forget(path)
@@ -206,6 +207,10 @@ class GroupBuilder:
         self._known.expect(path, declaration.title, now, must_exist=must_exist, has_members=bool(members))
         if status.shard_leaders and has_all_members:
             self._shard_leaders[path] = status.shard_leaders
+        if status.interfaces is None:
+            self.interfaces.pop(path, None)
+        elif not is_counting:
+            self.interfaces[path] = status.interfaces
         incomplete_reason = self._explain_incomplete(path, declaration, context)
         skip_reason = incomplete_reason or (
             _HIDDEN_MESSAGE if self._has_hidden_znodes(path, declaration, context) else ""
@@ -258,6 +263,7 @@ class GroupBuilder:
             incomplete=bool(incomplete_reason),
         )
         is_empty = not (members or group.kind == "lock" or (status.may_be_empty and status.message))
+        is_empty |= group.is_service and all(member.note for member in members)
         is_partial = bool(skip_reason or unchecked_keys)
         state = _get_state(group, is_partial=is_partial, is_changing=bool(transitions), is_empty=is_empty)
         return msgspec.structs.replace(group, state=state)
@@ -453,6 +459,7 @@ def _create_group(
         no_failover_reason=sanitize_name(status.no_failover, _MAX_SENTENCE_CHARS),
         stable_names=declaration.stable_names and not status.has_external_members,
         missing_members=[MissingMember(sanitize_name(name)) for name in sorted(absent)[:MAX_MEMBERS]],
+        is_service=declaration in SERVICES,
         has_tables=bool(declaration.tables),
         has_member_table=any(table.lists_members for table in declaration.tables),
         write_warnings=list(status.write_warnings),
@@ -561,6 +568,13 @@ def _get_state(group: Group, *, is_partial: bool, is_changing: bool, is_empty: b
     if group.first_by_name or is_empty:
         return "unknown"
     return "detected"
+
+
+def replace_problems(group: Group, problems: Sequence[ApplicationProblem]) -> Group:
+    """Return the group with other problems, and the state and the message that follow. There must be at least one."""
+    listed = sorted(problems, key=lambda problem: problem.severity != "critical")[:_MAX_PROBLEMS]
+    message = _join_sentences(group.message_subject, group.description, *(problem.message for problem in listed))
+    return msgspec.structs.replace(group, problems=listed, message=message, state=listed[0].severity)
 
 
 def _join_sentences(*sentences: str) -> str:

@@ -61,9 +61,7 @@ _MAX_PROMOTION_MS = 30_000
 
 _MAX_CLOCK_SKEW_MS = 5_000
 _MAX_LISTED_NAMES = 3
-_MISSING_REMEDY = (
-    "Restart the missing members, and read their logs. If you removed one on purpose, dismiss this problem."
-)
+_MISSING_REMEDY = "Restart the missing members, and read their logs."
 
 
 class _Absence(msgspec.Struct, frozen=True):

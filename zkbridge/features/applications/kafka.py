@@ -463,7 +463,7 @@ def _read(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None
     # The registry is also empty if all brokers have failed during the migration. The controller then writes this.
     if mode == "kraft" and (leaderless := _select(root, "leader").get(_NO_LEADER)):
         message = f"{format_count(leaderless, 'partition has', 'partitions have')} no leader."
-        remedy = f"{_OFFLINE_REMEDY} After a finalized migration, delete these znodes, and dismiss this problem."
+        remedy = f"{_OFFLINE_REMEDY} After a finalized migration, delete these znodes, and dismiss this on Health."
         problems.append(ApplicationProblem(message, remedy, "critical"))
     if mode != "zookeeper":
         message = _describe_migration(mode, len(brokers))

@@ -5,12 +5,11 @@ from __future__ import annotations
 import heapq
 from collections.abc import Mapping, Set
 from itertools import islice
-from typing import NamedTuple
 
 import msgspec
 from msgspec.structs import replace
 
-from zkbridge.model.clock_steps import shift
+from zkbridge.model.clock_steps import shift, shift_fields
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.topics import MAX_PATH_BYTES
 from zkbridge.storage.records import Collection, Record, RecordStore
@@ -28,19 +27,19 @@ class _Known(msgspec.Struct, frozen=True):
     readable: tuple[Path, ...] = ()
 
 
-class Expected(NamedTuple):
-    """An application that must not vanish, with when it was first seen with members, and when it lost the last."""
+class Expected(msgspec.Struct, frozen=True):
+    """An application that must not vanish, with when it lost its last member, and when it was found to be gone."""
 
     layout: str
-    since_ms: Ms
     emptied_at_ms: Ms | None = None
+    vanished_at_ms: Ms | None = None
 
 
 class KnownApplications:
     """Remember what is needed to notice that an application has become unreadable, or has vanished.
 
     Attributes:
-        expected: The applications with `Declaration.must_exist` that have members, or had some recently.
+        expected: The applications with `Declaration.must_exist` that have members, are down, or have vanished.
         observed_at_ms: When ``expected`` was last compared with a current tree, possibly by an earlier run.
     """
 
@@ -77,16 +76,16 @@ class KnownApplications:
         """Follow an evaluation of the application at ``path``."""
         expected = self.expected.get(path)
         if must_exist and has_members:
-            self.expected[path] = Expected(layout, expected.since_ms if expected else now_ms)
+            self.expected[path] = Expected(layout)
         elif has_members:
             self.expected.pop(path, None)
         elif expected is not None and expected.emptied_at_ms is None:
-            self.expected[path] = expected._replace(emptied_at_ms=now_ms)
+            self.expected[path] = replace(expected, emptied_at_ms=now_ms)
 
     def on_clock_step(self, step_ms: float) -> None:
         self.observed_at_ms = shift(self.observed_at_ms, step_ms)
-        for path, (layout, since_ms, emptied_at_ms) in self.expected.items():
-            self.expected[path] = Expected(layout, since_ms + step_ms, shift(emptied_at_ms, step_ms))
+        for path, expected in self.expected.items():
+            self.expected[path] = shift_fields(expected, step_ms, "emptied_at_ms", "vanished_at_ms")
 
     def remember(self, path: Path, layout: str, *, has_members: bool = False) -> None:
         known = _Known(layout, has_members or self.had_members(path), self.get_readable(path))

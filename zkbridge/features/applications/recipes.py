@@ -16,7 +16,6 @@ from zkbridge.features.applications.declarations import (
 )
 from zkbridge.model.observations import format_address
 from zkbridge.model.text import format_count
-from zkbridge.protocol.groups import ApplicationProblem
 
 # zookeeper.apache.org/doc/current/recipes.html, and WriteLock of zookeeper-recipes
 
@@ -40,18 +39,16 @@ GO_LOCK = Declaration("go-zookeeper Lock", rf"_c_{HEX}-lock-{SEQUENCE}", "lock",
 
 
 def _read_services(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus | None:
+    """Only a disabled instance has a note. `zkbridge.features.health.services` decides whether none is a problem."""
     documents = [(znode, znode.json) for znode in matches]
     services = [
         (znode, _address(document)) for znode, document in documents if {"name", "id", "address"} <= document.keys()
     ]
     notes = {znode.path: status for znode, document in documents if (status := _find_disabled_status(document))}
     message = f"{format_count(len(services), 'member')}, {len(notes):,} disabled." if notes else ""
-    problems = []
-    if services and len(notes) == len(documents):
-        problems.append(ApplicationProblem("No instance is enabled.", "Enable or start an instance.", "critical"))
     if matches and not services:
         return None
-    return ApplicationStatus(services, notes=notes, message=message, problems=problems)
+    return ApplicationStatus(services, notes=notes, message=message, may_be_empty=not services)
 
 
 def _find_disabled_status(document: Mapping[str, object]) -> str:
@@ -76,7 +73,6 @@ SERVICE_DISCOVERY = Declaration(
     "registry",
     _read_services,
     data_contains=(b'"name"', b'"id"', b'"address"'),
-    must_exist=True,
 )
 CURATOR = (
     Declaration("Curator LeaderLatch", LATCH, "election", is_ordered=True),

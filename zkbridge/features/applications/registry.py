@@ -30,6 +30,9 @@ _LIBRARY_RECIPES = (*recipes.DOCUMENTED, *recipes.CURATOR, *recipes.KAZOO, recip
 # These layouts do not tell which software uses them.
 RECIPES = frozenset((*_COURSE, course.ANY_ELECTION, *_LIBRARY_RECIPES))
 
+# Each group of these layouts is one service in a registry. Services are deployed and retired all the time.
+SERVICES = frozenset((recipes.SERVICE_DISCOVERY, dubbo.INSTANCES))
+
 DECLARATIONS = (
     *load_plugins(),
     *_COURSE,

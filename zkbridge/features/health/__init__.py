@@ -5,7 +5,8 @@
 - The servers: `quorum`, `restarts`, `server_faults`, `server_resources` and `server_configuration`. They use
   `server_reports`, `server_names`, `load_source` and the table in `releases`.
 - The tree: `tree_monitor` evaluates `tree_checks` with `tree_index`, `quotas`, `growth` and `oversized_sessions`.
-- The clients and Zooscope itself: `applications`, `credentials`, `session_churn` and `zooscope`.
+- The clients and Zooscope itself: `applications`, `credentials`, `session_churn` and `zooscope`. `applications` also
+  reports the `absences` that `services`, `providers` and `vanished` find.
 - The users' rules: `rules`, `rule_kinds`, `rule_base` and `occurrences`.
 - The scans on request: `scan_commands` starts them, and `scans` holds the results of `acls`, `replica_scan` and
   `replicas`.

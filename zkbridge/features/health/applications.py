@@ -5,7 +5,7 @@ from __future__ import annotations
 import heapq
 import posixpath
 from collections import Counter
-from collections.abc import Callable, Collection, Container, Iterator
+from collections.abc import Collection, Container, Iterable, Iterator, Mapping, Sequence
 
 from msgspec.structs import replace
 
@@ -13,11 +13,16 @@ from zkbridge.common.abbreviation import find_short_ancestor, format_hash
 from zkbridge.features.applications.declarations import Declaration
 from zkbridge.features.applications.detector import ApplicationDetector
 from zkbridge.features.applications.feature import ApplicationsFeature
+from zkbridge.features.applications.group_builder import replace_problems
 from zkbridge.features.applications.history import stable_name
 from zkbridge.features.applications.registry import RECIPES
 from zkbridge.features.applications.required_znodes import MISSING_ZNODE_KEY
 from zkbridge.features.applications.zooscope import ZOOSCOPE
+from zkbridge.features.health.absences import MAX_UNOBSERVED_MS, Absence
 from zkbridge.features.health.check import MAX_PROBLEM_MEMBERS, MAX_TEXT_CHARS, Check, CheckResult, format_path
+from zkbridge.features.health.check import ZOOSCOPE as ZOOSCOPE_SUBJECT
+from zkbridge.features.health.providers import ProviderMemory
+from zkbridge.features.health.services import ServiceMemory
 from zkbridge.features.health.tracker import ProblemTracker
 from zkbridge.features.health.tree_monitor import (
     DENIED_ROOT_REASON,
@@ -25,14 +30,16 @@ from zkbridge.features.health.tree_monitor import (
     UNREADABLE_ROOT_REASON,
     explain_unusable_tree,
 )
-from zkbridge.features.health.vanished import ALL_MEMBERS, MIN_ESTABLISHED_MS, find_excess, find_vanished
-from zkbridge.model.text import format_count, format_list
+from zkbridge.features.health.vanished import CRITICAL_IMPACT, find_vanished
+from zkbridge.model.text import format_count, format_list, sanitize_name
 from zkbridge.model.znode import parent_of
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import Ms, Path
-from zkbridge.protocol.groups import Group, format_application, get_application_root
-from zkbridge.protocol.problems import Problem
+from zkbridge.protocol.groups import ApplicationProblem, Group, format_application, get_application_root
+from zkbridge.protocol.problems import Problem, Severity
 from zkbridge.runtime.context import Context
+from zkbridge.runtime.signals import Signal
+from zkbridge.storage.records import RecordStore
 
 APPLICATION = Check(
     "application",
@@ -52,12 +59,11 @@ APPLICATION_UNREADABLE = Check(
     "Access to applications",
     "znode",
     impact="Zooscope cannot notice a failure of these applications. The applications themselves may be working.",
-    remedy="Give Zooscope read access again, or check its credentials. If this is intended, dismiss the problem.",
+    remedy="Give Zooscope read access again, or check its credentials. If this is intended, dismiss this on Health.",
     pending_ms=15_000,
     recovery_ms=10_000,
     detects_flapping=True,
 )
-_CRITICAL_IMPACT = "The application, or some of its data, is probably unavailable to its clients."
 _OTHER_IMPACT = "Part of the application may not work, now or after the next restart or failure."
 
 _OUTAGE_EFFECTS = {
@@ -68,21 +74,53 @@ _MEMBERSHIP_OUTAGE_EFFECT = "Members cannot join, and clients are not notified w
 _MAX_NAMED_APPLICATIONS = 5
 
 _RESTORE_REMEDY = "If the application's znodes were deleted, restore them before restarting any member."
-_VANISHED_REMEDY = (
-    "If they were containers, which ZooKeeper removes once the last member has stopped, start the members. If the "
-    "application was retired or moved, dismiss this problem."
-)
+# These come last in a remedy, after the repair.
+_RETIRED_REMEDY = "If the application has been retired, delete its znodes, and dismiss this on Health."
+_REMOVED_REMEDY = "If you removed a member on purpose, dismiss this on Health."
+
+# For each layout and severity, so that a flood of services cannot hide Kafka. One problem counts the further ones.
+MAX_PROBLEMS_PER_LAYOUT = 1_000
 
 
 class ApplicationMonitor:
+    """Report the problems that the groups show, and the absences.
+
+    Attributes:
+        absences_changed: Sent when `add_absences` would give another result.
+    """
+
     def __init__(self, context: Context, applications: ApplicationsFeature, tracker: ProblemTracker) -> None:
+        self.absences_changed: Signal[[]] = Signal()
         self._context = context
         self._applications = applications
         # By path, the latest problems of each application, with the group that they were built from.
         self._built: dict[Path, tuple[Group, list[Problem]]] = {}
         self._tracker = tracker
-        # The IDs of the problems of those vanished applications that had existed for `MIN_ESTABLISHED_MS`.
-        self._established: set[str] = set()
+        self._services = ServiceMemory(context, applications.detector)
+        self._providers = ProviderMemory(
+            applications.detector, lambda path, key: bool(key and tracker.get_active(_get_problem_id(path, key)))
+        )
+        # By problem ID, the absences of the last evaluation, and the IDs that the problem only counts or explains.
+        self._absences: dict[str, Absence] = {}
+        self._parts: dict[str, list[str]] = {}
+        # By path, the findings of those absences.
+        self._findings: dict[Path, list[ApplicationProblem]] = {}
+
+    def persist(self, records: RecordStore) -> None:
+        self._services.persist(records)
+        self._providers.persist(records)
+
+    def on_clock_step(self, step_ms: float) -> None:
+        self._services.on_clock_step(step_ms)
+        self._providers.on_clock_step(step_ms)
+
+    def add_absences(self, group: Group) -> Group:
+        """Return the group with the problems that only Zooscope's memory shows."""
+        findings = self._findings.get(group.path)
+        if not findings:
+            return group
+        keys = {finding.key for finding in findings}
+        return replace_problems(group, [*findings, *(own for own in group.problems if own.key not in keys)])
 
     def evaluate(self, now_ms: Ms) -> Iterator[CheckResult]:
         tree = self._context.tree
@@ -112,7 +150,7 @@ class ApplicationMonitor:
             find_short_ancestor(path)
             for path, group in groups.items()
             if group.members or group.problems or group.incomplete or group.kind in ("lock", "registry")
-        }
+        } | {ZOOSCOPE_SUBJECT}
 
         # A new attempt to elect a leader is not a recovery yet.
         electing = [
@@ -131,20 +169,22 @@ class ApplicationMonitor:
 
         def is_unchecked(problem: Problem) -> bool:
             key = problem.id.removeprefix(APPLICATION.get_problem_id(problem.subject)).removeprefix(":")
-            return self._applications.detector.may_have_problem(problem.subject, key)
+            may_have_problem = self._applications.detector.may_have_problem
+            return problem.id in self._absences or any(
+                may_have_problem(problem.subject, name) for name in (key, *problem.members)
+            )
 
         def is_forgotten(problem: Problem) -> bool:
             departed = self._applications.history.get_departed(problem.subject)
-            return any(member in departed for member in problem.members)
+            return problem.subject == ZOOSCOPE_SUBJECT or any(member in departed for member in problem.members)
 
+        self._update_absences(groups, now_ms)
         self._built = {path: self._build_if_changed(group) for path, group in groups.items() if group.problems}
-        vanished = self._report_vanished(has_vanished, now_ms)
-        problems = {
-            problem.id: self._add_deleted_znodes(problem) for _, built in self._built.values() for problem in built
-        }
+        problems = [self._add_deleted_znodes(problem) for _, built in self._built.values() for problem in built]
+        problems += self._build_absence_problems()  # That an application has vanished replaces what its remains show.
         yield CheckResult(
             APPLICATION,
-            list((problems | vanished).values()),
+            self._limit({problem.id: problem for problem in problems}.values()),
             reason,
             is_partial=True,
             unchecked_subjects=[
@@ -177,7 +217,10 @@ class ApplicationMonitor:
         return CheckResult(APPLICATION_UNREADABLE, problems, is_unknown_subject=is_unreadable)
 
     def forget(self, problem: Problem) -> None:
-        """Forget the members that have left, or the applications that are unreadable, if ``problem`` reports them."""
+        """Forget what has left, or the applications that are unreadable, if ``problem`` reports them."""
+        for problem_id in (problem.id, *self._parts.get(problem.id, ())):
+            if problem_id in self._absences:
+                self._absences[problem_id].forget()
         detector = self._applications.detector
         for unreadable, paths in detector.find_lost(self._context.tree).items():
             if APPLICATION_UNREADABLE.get_problem_id(unreadable) == problem.id:
@@ -194,53 +237,79 @@ class ApplicationMonitor:
             lost_at_ms = self._tracker.get_start(missing_id)
         return problem.state == "active" and lost_at_ms is not None and lost_at_ms >= (problem.since or 0)
 
-    def _report_vanished(self, has_vanished: Callable[[Path], bool], now_ms: Ms) -> dict[str, Problem]:
-        """Return a problem for each application that has vanished, until it is active. The tracker then keeps it."""
+    def _update_absences(self, groups: Mapping[Path, Group], now_ms: Ms) -> None:
         detector = self._applications.detector
-        expected = detector.known.expected
+        unobserved_ms = now_ms - (detector.known.observed_at_ms or now_ms)
+        detector.known.observed_at_ms = now_ms
+        was_observed = unobserved_ms < MAX_UNOBSERVED_MS
         unreadable = {path for paths in detector.find_lost(self._context.tree).values() for path in paths}
-        problems: dict[str, Problem] = {}
-        paths = {}
-        for path, declaration in find_vanished(self._context, detector, unreadable, now_ms).items():
-            _, since_ms, emptied_at_ms = expected[path]
-            problem = self._build_vanished_problem(path, declaration)
-            if now_ms - since_ms >= MIN_ESTABLISHED_MS:
-                self._established.add(problem.id)
-            active = self._tracker.get_active(problem.id)
-            was_down = now_ms - (emptied_at_ms or now_ms) >= APPLICATION.pending_ms
-            if active is not None and active.severity == "critical" and (was_down or ALL_MEMBERS in active.members):
-                del expected[path]
-                # The advice changes, but nothing gets worse, so there is no second notification.
-                self._tracker.revise(replace(active, remedy=problem.remedy, deleted_path=problem.deleted_path))
-            else:
-                problems[problem.id], paths[problem.id] = problem, path
-
-        kept = {
-            problem.id: problem
+        outages = {
+            problem.subject: problem
             for problem in self._tracker.active
-            if problem.check == APPLICATION.id and has_vanished(problem.subject)
+            if problem.severity == "critical" and problem.id == APPLICATION.get_problem_id(problem.subject)
         }
-        self._established &= problems.keys() | kept.keys()
-        for problem in find_excess((problems | kept).values(), self._established):
-            if problems.pop(problem.id, None):
-                expected.pop(paths[problem.id], None)
-            if problem.id in kept:
-                self._tracker.close(problem.id, now_ms)
-        return problems
+        absences = [
+            *find_vanished(self._context, detector, unreadable, outages, now_ms, was_observed=was_observed),
+            *self._providers.update(now_ms, unobserved_ms),
+            *self._services.update(groups, now_ms, was_observed=was_observed),
+        ]
+        self._absences = {_get_problem_id(absence.path, absence.finding.key): absence for absence in absences}
+        findings: dict[Path, list[ApplicationProblem]] = {}
+        for absence in absences:
+            if not absence.is_unchecked:
+                # A group's status lists all of its problems, so it has room only for the first sentence of each.
+                message = absence.finding.message.partition(". ")[0].removesuffix(".") + "."
+                findings.setdefault(absence.path, []).append(replace(absence.finding, message=message, subjects=[]))
+        if findings != self._findings:
+            self._findings = findings
+            self.absences_changed.send()
 
-    def _build_vanished_problem(self, path: Path, declaration: Declaration) -> Problem:
-        name = format_application(declaration.title, path, format_path)
-        root = declaration.root_path(path)
-        subject = "Its members and the znodes that identify it" if root in self._context.tree else "Its znodes"
-        problem = replace(
-            APPLICATION.build_problem("critical", path, f"{name}: {subject} are gone."),
-            evidence="It had members until shortly before.",
-            impact=_CRITICAL_IMPACT,
-            application=name.replace("`", ""),
-            members=(ALL_MEMBERS,),
-            remedy=_VANISHED_REMEDY,
-        )
-        return self._advise_restore(problem, declaration, root)
+    def _build_absence_problems(self) -> Iterator[Problem]:
+        causes = {path: key for key, absence in self._absences.items() for path in absence.effects}
+        self._parts = {}
+        for problem_id, absence in self._absences.items():
+            if cause := causes.get(absence.path, ""):
+                self._parts.setdefault(cause, []).append(problem_id)
+            if absence.is_unchecked:
+                continue
+            problem = replace(
+                _add_members(_build_problem(absence.path, absence.layout, [absence.finding]), absence.finding.subjects),
+                evidence=absence.evidence,
+                impact=absence.impact,
+                subject_name=sanitize_name(absence.subject_name),
+                closes_at=absence.closes_at,
+                is_dismissible=True,
+                caused_by=cause,
+            )
+            if absence.vanished is not None:
+                problem = self._advise_restore(problem, absence.vanished, absence.vanished.root_path(absence.path))
+            yield problem
+
+    def _limit(self, problems: Iterable[Problem]) -> list[Problem]:
+        """Replace the new problems for which there is no room with one that counts them. None ends to make room."""
+        counts = Counter(_get_kind(problem) for problem in self._tracker.tracked if problem.check == APPLICATION.id)
+        listed = []
+        excess: dict[tuple[str, Severity], list[str]] = {}
+        for problem in problems:
+            if self._tracker.get_start(problem.id) is None:
+                counts[kind := _get_kind(problem)] += 1
+                if counts[kind] > MAX_PROBLEMS_PER_LAYOUT:
+                    excess.setdefault(kind, []).append(problem.id)
+                    continue
+            listed.append(problem)
+        for (layout, severity), problem_ids in excess.items():
+            message = f"{layout}: At least {format_count(len(problem_ids), 'more problem')} cannot be listed."
+            problem = replace(
+                APPLICATION.build_problem(severity, ZOOSCOPE_SUBJECT, message),
+                id=f"{APPLICATION.id}:more-{severity}:{layout}",
+                subject_kind="zooscope",
+                impact="Further services or applications are failing, and are not notified one by one.",
+                remedy="Solve the listed problems to see the next ones. If these are retired, dismiss this on Health.",
+                is_dismissible=True,
+            )
+            self._parts[problem.id] = problem_ids
+            listed.append(problem)
+        return listed
 
     def _build_if_changed(self, group: Group) -> tuple[Group, list[Problem]]:
         built = self._built.get(group.path)
@@ -303,35 +372,50 @@ def list_outage_effects(detector: ApplicationDetector) -> tuple[str, ...]:
     return tuple(sentences)
 
 
-def _add_failed_members(problem: Problem, group: Group) -> Problem:
-    """Add the names of the missing and the failed members. The names beyond the limit are replaced by one hash."""
-    failed = {name for finding in group.problems if not finding.key for name in finding.subjects}
-    names = sorted(failed | {stable_name(member.name) for member in group.missing_members})
+def _get_problem_id(path: Path, key: str) -> str:
+    return f"{APPLICATION.get_problem_id(path)}:{key}" if key else APPLICATION.get_problem_id(path)
+
+
+def _get_kind(problem: Problem) -> tuple[str, Severity]:
+    return problem.application.partition(" at /")[0], problem.severity
+
+
+def _add_members(problem: Problem, members: Iterable[str]) -> Problem:
+    """Add the names of the failed members. The names beyond the limit are replaced by one hash."""
+    names = list(members)
     if excess := names[MAX_PROBLEM_MEMBERS:]:
         names[MAX_PROBLEM_MEMBERS:] = [format_hash("/".join(excess))]
     return replace(problem, members=tuple(names), omitted_member_count=len(excess))
 
 
+def _build_problem(path: Path, layout: str, findings: Sequence[ApplicationProblem], last_remedy: str = "") -> Problem:
+    """Combine the findings that have one key, of which the first is the most severe."""
+    name = format_application(layout, path, format_path)
+    message = f"{name}: {' '.join(finding.message for finding in findings)}"
+    remedies = dict.fromkeys([*(finding.remedy for finding in findings), last_remedy])
+    return replace(
+        APPLICATION.build_problem(findings[0].severity, path, message),
+        id=_get_problem_id(path, findings[0].key),
+        application=name.replace("`", ""),
+        remedy=" ".join(filter(None, remedies))[:MAX_TEXT_CHARS],
+    )
+
+
 def _build_problems(group: Group, departed: Container[str]) -> Iterator[Problem]:
-    can_forget = any(stable_name(member.name) in departed for member in group.missing_members)
+    missing = {stable_name(member.name) for member in group.missing_members}
+    can_forget = any(name in departed for name in missing)
     for key in dict.fromkeys(finding.key for finding in group.problems):
         findings = [finding for finding in group.problems if finding.key == key]
-        severity = findings[0].severity
-        name = format_application(group.layout, group.path, format_path)
-        problem = APPLICATION.build_problem(
-            severity,
-            group.path,
-            f"{name}: {' '.join(finding.message for finding in findings)}",
+        last_remedy = "" if key else _RETIRED_REMEDY if not group.members else _REMOVED_REMEDY if can_forget else ""
+        problem = _build_problem(group.path, group.layout, findings, last_remedy)
+        if not key:
+            problem = _add_members(problem, sorted(missing.union(*(finding.subjects for finding in findings))))
+        yield replace(
+            problem,
             evidence=f"The application's znodes list {format_count(len(group.members), 'live member')}.",
             subject_name=group.name,
-        )
-        yield replace(
-            problem if key else _add_failed_members(problem, group),
-            id=f"{problem.id}:{key}" if key else problem.id,
             # The default impact describes a failed member. A warning that has its own key has a different cause, so it
             # gets a general text.
-            impact=_CRITICAL_IMPACT if severity == "critical" else _OTHER_IMPACT if key else problem.impact,
-            application=name.replace("`", ""),
+            impact=CRITICAL_IMPACT if problem.severity == "critical" else _OTHER_IMPACT if key else problem.impact,
             is_dismissible=can_forget and not key,
-            remedy=" ".join(dict.fromkeys(finding.remedy for finding in findings))[:MAX_TEXT_CHARS],
         )

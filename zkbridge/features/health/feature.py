@@ -167,14 +167,14 @@ class HealthFeature:
             is_one_shot=is_one_shot,
         )
         self.rule_monitor = RuleMonitor(rule_inputs)
-        self._application_monitor = ApplicationMonitor(context, applications, self.tracker)
+        self.application_monitor = ApplicationMonitor(context, applications, self.tracker)
         self._holds = RecoveryHolds(ensemble.data_loss, self.scan_monitor, self.tracker)
         self._restart_monitor = RestartMonitor(ensemble)
         monitors: list[Monitor] = [
             ZooscopeMonitor(context, ensemble, self.tree_monitor),
             QuorumMonitor(context, ensemble, applications.detector),
             *servers.monitors,
-            self._application_monitor,
+            self.application_monitor,
             self._oversized,
             self.scan_monitor,
             self.rule_monitor,
@@ -185,6 +185,7 @@ class HealthFeature:
 
         for part in (self.tracker, self._incidents, self._trends, self._holds, self._oversized, self._restart_monitor):
             context.inputs.clock_stepped.connect(part.on_clock_step)
+        context.inputs.clock_stepped.connect(self.application_monitor.on_clock_step)
 
         # Call `evaluate` through `send_robust`, so that an exception does not affect the other receivers.
         second_passed: Signal[[Ms]] = Signal()
@@ -254,6 +255,7 @@ class HealthFeature:
         """Store the problems, incidents and silences in ``records``, so that they survive a restart."""
         self.tracker.persist(records)
         self._incidents.persist(records)
+        self.application_monitor.persist(records)
         self._oversized.persist(records)
         self._restart_monitor.persist(records)
         self._silences.persist(records)
@@ -290,7 +292,7 @@ class HealthFeature:
             )
         if request.members is not None and not set(problem.members) <= set(request.members):
             raise CommandError("invalid-state", "Further members have gone missing.", "Review the problem again.")
-        self._application_monitor.forget(problem)
+        self.application_monitor.forget(problem)
         self.evaluate(now_ms, request)
         return Dismissal(is_closed=self.tracker.get_active(problem.id) is None)
 

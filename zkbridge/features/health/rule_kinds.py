@@ -178,7 +178,10 @@ class Members(ThresholdKind):
     )
     condition = "the member count of {path} is below {threshold}"
     impact = "The application has less capacity or redundancy than it needs."
-    remedy = "Check the processes that left the group, and why their sessions ended."
+    remedy = (
+        "Check the processes that left the group, and why their sessions ended. If it has been retired, delete this "
+        "rule on Health."
+    )
     missing_data = "Zooscope cannot list the members of the group."
     trusts_ephemerals = True
 
@@ -190,7 +193,9 @@ class Members(ThresholdKind):
         # The rule only counts, so a missing member is known by its position.
         positions = range(count + 1, int(rule.clear_threshold) + 1)
         members = tuple(f"#{position}" for position in positions[:MAX_PROBLEM_MEMBERS])
-        text = f"{format_path(path)} has {format_count(count, 'member')}"
+        group = self.inputs.applications.detector.get(path)
+        noun = "enabled member" if group is not None and group.is_service else "member"
+        text = f"{format_path(path)} has {format_count(count, noun)}"
         return {path: Reading(count, text, members=members, omitted_member_count=len(positions) - len(members))}
 
 

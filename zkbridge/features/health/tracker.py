@@ -18,6 +18,7 @@ from typing import NamedTuple
 import msgspec
 from msgspec.structs import replace
 
+from zkbridge.features.health.absences import ABSENCE_RETENTION_MS
 from zkbridge.features.health.check import Check, CheckResult, rename_problem_id
 from zkbridge.features.health.incidents import IncidentLog
 from zkbridge.model.clock_steps import shift, shift_fields
@@ -31,7 +32,6 @@ FLAPPING_TOTAL_PERIODS = 2
 FLAPPING_WINDOW_PERIODS = 10
 FLAPPING_RECOVERY_PERIODS = 4
 
-VANISHED_RETENTION_MS = 24 * 3_600_000
 VANISHED_REASON = "The application's znodes are gone, so Zooscope does not know whether it has recovered."
 
 
@@ -77,6 +77,11 @@ class ProblemTracker:
     def active(self) -> list[Problem]:
         return [entry.problem for entry in self._entries.values() if entry.problem.state == "active"]
 
+    @property
+    def tracked(self) -> list[Problem]:
+        """The pending and the active problems."""
+        return [entry.problem for entry in self._entries.values()]
+
     def get_active(self, problem_id: str) -> Problem | None:
         entry = self._entries.get(problem_id)
         return entry.problem if entry is not None and entry.problem.state == "active" else None
@@ -85,14 +90,6 @@ class ProblemTracker:
         """Return when a pending or active problem began."""
         entry = self._entries.get(problem_id)
         return None if entry is None else entry.problem.since
-
-    def revise(self, problem: Problem) -> None:
-        """Replace an active problem with a copy that has other texts, although its check cannot confirm it."""
-        self._entries[problem.id].problem = problem
-
-    def close(self, problem_id: str, now_ms: Ms, user: str = "") -> None:
-        """End a problem without resolving it."""
-        self._incidents.close(self._entries.pop(problem_id).problem, user, now_ms)
 
     def persist(self, records: RecordStore) -> None:
         """Keep the active problems across restarts, so that a restart resolves nothing."""
@@ -150,7 +147,7 @@ class ProblemTracker:
             user = dismissal.actor if dismissal and _is_covered(entry.problem, dismissal) else None
             is_seen = current is not None and result is not None and _is_conclusive(result, entry.problem, current)
             if not is_seen and (user is not None or _has_expired(entry.problem, current, result, now_ms)):
-                self.close(problem_id, now_ms, user or "")
+                self._incidents.close(self._entries.pop(problem_id).problem, user or "", now_ms)
                 continue
             if result is None and has_all_checks:
                 entry.problem = replace(entry.problem, resolved_at=now_ms)
@@ -268,8 +265,10 @@ def _is_covered(problem: Problem, dismissal: DismissProblem) -> bool:
 def _has_expired(problem: Problem, observed: Problem | None, result: CheckResult | None, now_ms: Ms) -> bool:
     if result is None:
         return False
+    if problem.closes_at is not None and now_ms >= problem.closes_at and result.is_current:
+        return True
     if result.has_vanished(problem):
-        return problem.closes_at is not None and now_ms >= problem.closes_at
+        return False
     return observed is None and result.is_forgotten(problem) and result.would_report(problem.subject)
 
 
@@ -290,7 +289,7 @@ def _mark_unconfirmed(entry: _Entry, result: CheckResult | None, now_ms: Ms) -> 
         entry.problem, unconfirmed_since=since_ms, resolved_at=None, is_dismissible=entry.problem.severity != "advice"
     )
     if result is not None and result.has_vanished(problem):
-        closes_at_ms = problem.closes_at or now_ms + VANISHED_RETENTION_MS
+        closes_at_ms = problem.closes_at or now_ms + ABSENCE_RETENTION_MS
         problem = replace(problem, unconfirmed_reason=VANISHED_REASON, closes_at=closes_at_ms)
     elif result is not None and result.is_current:  # A restart or a disconnection does not move the deadline.
         problem = replace(problem, unconfirmed_reason=result.hold_reason, closes_at=None)

@@ -60,6 +60,7 @@ class GroupsTopic:
         self._doubts_changed: Signal[[]] = Signal()
         health.evaluated.connect(self._on_problems)
         self._applications = applications
+        self._monitor = health.application_monitor
         self._ended = ended
         names = applications.names
         context.topics.register(
@@ -73,6 +74,7 @@ class GroupsTopic:
                 names.managed_changed,
                 ended.changed,
                 self._doubts_changed,
+                self._monitor.absences_changed,
             ],
         )
 
@@ -97,7 +99,7 @@ class GroupsTopic:
     def _build(self, topic: Topic, now_ms: Ms) -> Groups:
         detected = self._applications.detector.value().groups
         groups = {
-            path: self._add_doubt(self._applications.history.add_problems(group, now_ms))
+            path: self._add_doubt(self._monitor.add_absences(self._applications.history.add_problems(group, now_ms)))
             for path, group in detected.items()
         }
         histories = {

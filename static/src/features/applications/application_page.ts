@@ -17,7 +17,7 @@ import "../../ui/filter_field";
 import { errorNote } from "../../ui/form";
 import { icon } from "../../ui/icons";
 import { onPlainClick } from "../../ui/links";
-import { renderAlertButton } from "../health";
+import { renderAlertButton, suggestServiceRule } from "../health";
 import { formatLayout, getApplicationName, renderStateIcon, renderStatusMessage } from "./application";
 import { listDrawnMembers, renderApplicationEvents } from "./application_pane";
 import { renderRowTable, STATUS_COLUMN } from "./row_table";
@@ -210,7 +210,8 @@ function hasDiagram({ status, diagram, playback, store }: ViewState, group: Grou
   return !store.error(`diagram?group=${encodeURIComponent(group.path)}`);
 }
 
-function suggestRule({ path, kind, leader, members }: Group) {
+function suggestRule({ path, kind, leader, members, is_service: isService }: Group) {
+  if (isService) return suggestServiceRule(path);
   const hasLeaders = leader || kind === "election" || kind === "lock";
   return hasLeaders
     ? ({ kind: "failover", path } as const)

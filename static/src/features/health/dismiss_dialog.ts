@@ -32,7 +32,11 @@ export class DismissDialog extends Dialog {
   }
 
   protected override render(): TemplateResult {
-    const { message, check, members = [] } = this.problem;
+    const { id, subject, message, check, members = [] } = this.problem;
+    // The loss of a service or a provider closes although the znodes still show it.
+    const alwaysCloses = /^:(no-instance|no-provider|dropped|unprovided)/.test(
+      id.replace(`application:${subject}`, ""),
+    );
     const forgetsMembers = check === "application" && members.length > 0;
     const reasonField = textField({
       label: "Reason",
@@ -46,8 +50,9 @@ export class DismissDialog extends Dialog {
       html`<h2 id="dialog-title">Dismiss this problem?</h2>
         <p>${renderMessage(message)}</p>
         <p>
-          ${forgetsMembers ? "Zooscope forgets the members that have left." : nothing} The problem and its alert close
-          as “no longer observed”, unless Zooscope still sees a fault. Nothing changes in ZooKeeper.
+          ${forgetsMembers ? "Zooscope stops expecting what is missing." : nothing} The problem and its alert close as
+          “no longer observed”${alwaysCloses ? nothing : ", unless Zooscope still sees a fault"}. Nothing changes in
+          ZooKeeper.
         </p>
         ${reasonField}`,
       { label: "Dismiss" },

@@ -10,7 +10,7 @@ export {
   renderStatusLabel,
   SubjectProblems,
 } from "./problems";
-export { renderAlertButton } from "./rule_actions";
+export { renderAlertButton, suggestServiceRule } from "./rule_actions";
 
 /** Defines `<zs-health-page>`. Its code is loaded on demand, because other pages need only the exports above. */
 export const loadHealthPage = (): Promise<unknown> => import("./page");

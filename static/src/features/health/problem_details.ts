@@ -24,6 +24,7 @@ import { ChartColorsController, renderColorProbes } from "../../ui/charts/chart_
 import type { TimeSeriesChart } from "../../ui/charts/time_series_chart";
 import { renderRecoverButton } from "../actions";
 import { DismissDialog } from "./dismiss_dialog";
+import { renderAlertButton, suggestServiceRule } from "./rule_actions";
 import { renderSnippet } from "../../ui/snippet";
 import { getDisplayedSeverity, INCIDENT_PARAM, renderStateTags, renderStatusLabel } from "./problems";
 import { describeScope, formatSilenceTime, renderSilenceButton } from "./silences";
@@ -212,18 +213,18 @@ export class ProblemDetails extends AppComponent {
       ${measurement ? keyed(severity, this.renderMeasurement(measurement)) : nothing} ${renderExplanation(problem)}
       <div class="problem-actions">
         ${renderRecoverButton(this.view, problem)} ${this.renderRestoreButton()} ${incidentLink || nothing}
-        ${this.renderSubjectButton()} ${renderSilenceButton(this, problem)} ${this.renderDismissButton()}
+        ${this.renderSubjectButton()} ${this.renderServiceAlertButton()} ${renderSilenceButton(this, problem)}
+        ${this.renderDismissButton()}
       </div>
       <footer>${this.renderSince()} ${this.renderLinks()}</footer>
     </section>`;
   }
 
   private renderUnconfirmed(since: number): TemplateResult {
-    const { unconfirmed_reason: reason, closes_at: closesAt } = this.problem;
+    const { unconfirmed_reason: reason } = this.problem;
     return html`<p class="problem-note">
       <b>Unconfirmed since ${formatPointInTime(since, this.view.now)}.</b>
       ${reason ?? "The check lacks the data to tell whether the problem persists."}
-      ${closesAt ? `Unless they return, the problem closes in ${formatAge(Math.max(0, closesAt - this.view.now))}.` : nothing}
     </p>`;
   }
 
@@ -250,10 +251,11 @@ export class ProblemDetails extends AppComponent {
 
   private renderSince(): unknown {
     const { view } = this;
-    const { since } = this.problem;
+    const { since, closes_at: closesAt } = this.problem;
     // A data directory is a set of files from the past, so the time at which Zooscope found the problem is irrelevant.
     if (since === undefined || view.status?.data_directory) return nothing;
-    return html`<p>First observed: ${timeTravelLink(view, since, formatPointInTime(since, view.now))}</p>`;
+    return html`<p>First observed: ${timeTravelLink(view, since, formatPointInTime(since, view.now))}</p>
+      ${closesAt ? html`<p>Closes in ${formatAge(Math.max(0, closesAt - view.now))} without a recovery</p>` : nothing}`;
   }
 
   private renderLinks(): unknown {
@@ -284,6 +286,14 @@ export class ProblemDetails extends AppComponent {
     if (kind === "zooscope" || (closesAt && !this.view.groups?.groups[this.problem.subject])) return nothing;
     const label = kind === "ensemble" ? "Open servers" : `Open ${kind}`;
     return html`<button type="button" class="btn-small" @click=${this.openSubject}>${label}</button>`;
+  }
+
+  /** A service's own page is gone once ZooKeeper has removed its container. */
+  private renderServiceAlertButton(): unknown {
+    const { id, subject, subject_name: name } = this.problem;
+    return id === `application:${subject}:no-instance`
+      ? renderAlertButton(this, suggestServiceRule(subject), name)
+      : nothing;
   }
 
   private renderDismissButton(): unknown {

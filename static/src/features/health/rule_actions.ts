@@ -17,6 +17,11 @@ export async function openRuleDialog(
   dialogs.open(new RuleDialog(outcome.value, name ?? Object.keys(versions).find(isSame) ?? null, template, subject));
 }
 
+/** Returns the rule that pages when a service has no enabled instance, but only once for a crash loop. */
+export function suggestServiceRule(path: string): RuleConfig {
+  return { kind: "members", path, below: 1, severity: "critical", for: 15, clear_for: 120 };
+}
+
 /** Renders "Alert me…", which starts a new rule from `template`. `subject` replaces the znode in its name. */
 export function renderAlertButton({ view, services }: AppComponent, template: RuleConfig, subject?: string): unknown {
   if (!view.permissions.has("alerts.change") || view.playback) return nothing;

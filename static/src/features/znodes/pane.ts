@@ -19,7 +19,7 @@ import { glyph } from "../../ui/icons";
 import type { TimeRange } from "../../ui/navigation";
 import { QueryParam } from "../../ui/query_param";
 import { TopicController } from "../../ui/topic_controller";
-import { renderAlertButton } from "../health";
+import { renderAlertButton, suggestServiceRule } from "../health";
 import "../history";
 import "./acl_tab";
 import "./action_menu";
@@ -110,6 +110,7 @@ export class ZnodePane extends AppComponent {
   private suggestRule() {
     const { path, target } = this;
     if (!target || target.ephemeral) return { kind: "missing", path } as const;
+    if (this.view.groups?.groups[path]?.is_service) return suggestServiceRule(path);
     const below = this.znode?.member_count;
     if (below) return { kind: "members", path, below } as const;
     return { kind: "changed", path, recursive: target.children > 0 } as const;

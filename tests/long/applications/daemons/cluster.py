@@ -72,6 +72,7 @@ class Cluster:
         hidden_standby_roles: The roles whose members have a znode only while they lead.
         client_roles: The roles that keep running when all servers are killed.
         vanishes_without_members: Whether the application's root is a container, which ZooKeeper then removes.
+        is_service: Whether it is a service in a registry, whose loss is no problem at this age.
         state_without_one_member: The state that an operator expects once a member of the first role has been killed.
     """
 
@@ -84,6 +85,7 @@ class Cluster:
     hidden_standby_roles: ClassVar[tuple[str, ...]] = ()
     client_roles: ClassVar[tuple[str, ...]] = ()
     vanishes_without_members: ClassVar[bool] = False
+    is_service: ClassVar[bool] = False
     state_without_one_member: ClassVar[str] = "detected"
 
     def __init__(self, programs: Programs, hosts: str) -> None:

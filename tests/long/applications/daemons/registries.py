@@ -26,7 +26,7 @@ class Dubbo(Cluster):
             "-Djdk.net.hosts.file=hosts",
             f"-Ddubbo.application.register-mode={self.register_mode}",
             "-Ddubbo.application.qos-enable=false",
-            "DubboNode",
+            self.source.removesuffix(".java"),
             f"zookeeper://{self.hosts}?session={SESSION_TIMEOUT_MS}&timeout=60000",
             member.role,
             self.name(member),
@@ -64,6 +64,7 @@ class SpringCloud(Cluster):
     roles = ("instance",)
     has_leader = False
     vanishes_without_members = True
+    is_service = True
 
     def start(self, member: Member) -> None:
         settings = {

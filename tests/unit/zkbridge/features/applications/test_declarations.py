@@ -258,7 +258,8 @@ def test_application_without_sessions_is_recognized_by_its_anchors() -> None:
         group = detector.get(case.path)
         assert (group is not None) == (bool(declaration.anchors) or case.path == f"/{declaration.default_root}"), case
         if group is not None:
-            assert group.problems, case.title
+            # Only the health check remembers whether a Dubbo registry has had providers.
+            assert group.problems or (group.layout, group.state) == ("Dubbo", "unknown"), case.title
 
 
 JSON = st.recursive(

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from pathlib import Path
 from urllib.parse import quote, urlencode
 
 import pytest
@@ -12,14 +11,11 @@ from tests.unit.zkbridge.features.applications.cases import A, B, C, load_layout
 from tests.unit.zkbridge.features.applications.replay import Replay
 from tests.unit.zkbridge.features.applications.support import build_tree
 from tests.unit.zkbridge.features.applications.tables import Application
-from tests.unit.zkbridge.features.health.simulated_servers import persist_health
 from zkbridge.features.applications.detector import ApplicationDetector
 from zkbridge.model.hidden import PathFilter
-from zkbridge.model.visibility import with_ancestors
-from zkbridge.model.znode import Znode
 
 MINUTE_MS = 60_000
-UNPROVIDED = ["application:/dubbo:demo.Orders:1.0.0", "application:/dubbo:demo.Stock"]
+OUTAGE = "application:/dubbo:no-provider:shop"
 
 
 def build_path(role: str, interface: str = "org.Shop", address: str = "h:20880", **parameters: str) -> str:
@@ -47,7 +43,7 @@ def test_provider_must_match_the_version_and_the_group(
     wanted: dict[str, str], offered: dict[str, str], is_provided: bool
 ) -> None:
     layout = {build_path("consumer", **wanted): (A, b""), build_path("provider", **offered): (B, b"")}
-    assert Application("/dubbo", layout).group.state == ("detected" if is_provided else "critical")
+    assert Application("/dubbo", layout).group.state == ("detected" if is_provided else "warning")
 
 
 async def test_table_lists_problems_first_and_counts_processes() -> None:
@@ -71,14 +67,29 @@ def test_instance_does_not_provide_a_version_that_its_own_url_rules_out() -> Non
     layout = {
         path.replace("version%3D1", "version%3D2") if "/providers/" in path else path: z for path, z in layout.items()
     }
-    assert [problem.key for problem in Application("/dubbo", layout).group.problems] == ["demo.Orders:1.0.0"]
+    assert [problem.members for problem in Application("/dubbo", layout).value("health").problems] == [
+        ("demo.Orders:1.0.0",)
+    ]
 
 
-def test_services_that_were_seen_and_are_gone_mean_no_provider_until_the_consumers_stop() -> None:
+def test_services_that_were_seen_and_are_gone_mean_no_provider() -> None:
     replay = Replay("dubbo/all-healthy").move_to("all-last-provider-lost-later", without="/services")
-    assert {*UNPROVIDED} <= replay.wait(MINUTE_MS).problems.keys()
-    replay.move_to("instance-consumers-stopped")
+    assert list(replay.wait(MINUTE_MS).problems) == [OUTAGE]
+    replay.move_to("instance-healthy")
     assert replay.wait(MINUTE_MS).problems == {}
+
+
+async def test_instance_with_urls_only_for_other_interfaces_is_no_provider() -> None:
+    layout = load_layout("dubbo/all-healthy", "", without="demo.Stock/providers/")
+    assert [row[:2] for row in await Application("/dubbo", layout).list_rows()] == [
+        ("No provider", "demo.Stock"),
+        ("Provided", "demo.Orders"),
+    ]
+
+
+async def test_unused_reference_appears_only_in_the_table() -> None:
+    dubbo = Application("/dubbo", {build_path("consumer"): (C, b"")})
+    assert (dubbo.group.problems, [row[0] for row in await dubbo.list_rows()]) == ([], ["Never provided"])
 
 
 @pytest.mark.parametrize("is_unreadable", [True, False], ids=["unreadable", "never seen"])
@@ -99,7 +110,7 @@ def test_registry_with_its_own_group_has_its_instances_next_to_the_interfaces() 
     dubbo = Application("/prod", layout)
     assert dubbo.group.state == "detected"
     dubbo.delete(*sorted((path for path in layout if path.startswith("/prod/shop")), reverse=True))
-    assert len(dubbo.advance(1_000).group.problems) == 2
+    assert [problem.key for problem in dubbo.advance(1_000).group.problems] == ["no-provider:shop"]
 
 
 def test_redacted_registry_still_reports_an_interface_without_a_provider() -> None:
@@ -109,7 +120,7 @@ def test_redacted_registry_still_reports_an_interface_without_a_provider() -> No
     detector = ApplicationDetector(tree, hidden=PathFilter(redacted=["/dubbo"]))
     detector.rescan()
     detector.refresh(0)
-    assert [group.state for group in detector.groups()] == ["critical"]
+    assert detector.interfaces["/dubbo"].once_provided == {"demo.Orders:1.0.0"}
 
 
 def test_problems_end_with_their_consumers_although_the_providers_are_unknown() -> None:
@@ -119,34 +130,13 @@ def test_problems_end_with_their_consumers_although_the_providers_are_unknown() 
     assert replay.wait(MINUTE_MS).problems == {}
 
 
-def test_unknown_answer_keeps_its_own_problem_open_and_lets_others_resolve() -> None:
-    replay = Replay("dubbo/all-last-provider-lost-later").wait(MINUTE_MS)
+@pytest.mark.parametrize("first_stage", ["all-healthy", "all-last-provider-lost-later"])
+def test_unknown_answer_keeps_a_problem_open(first_stage: str) -> None:
+    replay = Replay(f"dubbo/{first_stage}").move_to("all-last-provider-lost-later").wait(MINUTE_MS)
+    (problem_id,) = replay.problems
     replay.protect("/services")
     replay.put(build_path("provider", "demo.Stock"), owner=A)
-    assert list(replay.wait(MINUTE_MS).problems) == UNPROVIDED[:1]
-
-
-def test_problems_beyond_the_limit_are_counted_and_displace_none() -> None:
-    replay = Replay()
-    for number in range(10, 30):
-        replay.put(build_path("consumer", f"org.Z{number}"), owner=A)
-    first = set(replay.wait(MINUTE_MS).problems)
-    for number in range(5):
-        replay.put(build_path("consumer", f"org.A{number}"), owner=A)
-    assert set(replay.wait(MINUTE_MS).problems) == first | {"application:/dubbo:more-problems"}
-    replay.put(build_path("provider", "org.Z10"), owner=B)
-    assert set(replay.wait(MINUTE_MS).problems) ^ first == {
-        f"application:/dubbo:{key}" for key in ("org.Z10", "org.A0", "more-problems")
-    }
-
-
-async def test_restart_resolves_no_problem_that_it_displaces(tmp_path: Path) -> None:
-    for letters in ("Z", "AZ"):
-        replay = Replay()
-        async with persist_health(replay, tmp_path):
-            paths = [build_path("consumer", f"org.{letter}{number}") for letter in letters for number in range(20)]
-            replay.write({path: Znode(owner=A * (path in paths)) for path in sorted({"/", *with_ancestors(paths)})})
-            assert sum(":org.Z" in problem_id for problem_id in replay.wait(MINUTE_MS).problems) == 20
+    assert replay.wait(MINUTE_MS / 4).problems[problem_id].unconfirmed_since
 
 
 async def test_persistent_provider_is_neither_missing_nor_known_to_run() -> None:

@@ -28,7 +28,7 @@ from zkbridge.features.applications.deadlines import RETRY_MS
 from zkbridge.features.applications.detector import ApplicationDetector
 from zkbridge.features.applications.history import UNSTABLE_WINDOW_MS
 from zkbridge.features.applications.required_znodes import MAX_ABSENCE_MS
-from zkbridge.features.health.tracker import VANISHED_RETENTION_MS
+from zkbridge.features.health.absences import ABSENCE_RETENTION_MS
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.visibility import ancestors
 from zkbridge.model.znode import Znode, join, parent_of
@@ -267,7 +267,7 @@ def test_silence_does_not_cover_the_failure_of_another_member(title: str, first:
     transition_rounds = MAX_DELAYED_DROP_MS // 15_000 + 1 if title == "ClickHouse" else 0
     apply(servers, case, first)
     servers.run(transition_rounds + 2, 16_000)
-    servers.features.health.silence(CreateSilence("Known", servers.find("application").id), servers.now)
+    servers.silence(CreateSilence("Known", servers.find("application").id))
     assert servers.find("application").silence
     apply(servers, case, second)
     servers.run(transition_rounds, 16_000)
@@ -314,7 +314,7 @@ def test_deleting_the_faulty_znode_is_not_a_recovery(
     elif ending == "dismissed":
         servers.features.health.dismiss(DismissProblem(problem_id, "Known", actor="ann"), servers.now)
     else:
-        servers.run(1, VANISHED_RETENTION_MS)
+        servers.run(1, ABSENCE_RETENTION_MS)
     assert not list_critical()
 
 
@@ -345,7 +345,7 @@ def test_role_whose_container_is_removed_stays_a_problem_that_can_end(
     elif ending == "dismissed":
         assert servers.features.health.dismiss(DismissProblem(problem.id, "Known", actor="ann"), servers.now).is_closed
     else:
-        servers.run(1, VANISHED_RETENTION_MS)
+        servers.run(1, ABSENCE_RETENTION_MS)
     servers.run(5, 16_000)
     assert not [problem for problem in servers.health.problems if problem.check == "application"]
 

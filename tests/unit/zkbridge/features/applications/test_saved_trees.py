@@ -27,7 +27,7 @@ STAGES = {
     "dubbo/instance-consumers-stopped": ("/dubbo", "Dubbo", "detected", "", 0),
     "dubbo/instance-nested-interfaces": ("/dubbo", "Dubbo", "detected", "", 1),
     "dubbo/instance-two-consumers-on-one-host": ("/dubbo", "Dubbo", "detected", "", 2),
-    "dubbo/all-last-provider-lost-later": ("/dubbo", "Dubbo", "critical", "", 1),
+    "dubbo/all-last-provider-lost-later": ("/dubbo", "Dubbo", "warning", "", 1),
     "go-zookeeper/kazoo-waits": ("/locks/a", "go-zookeeper Lock", "detected", "go-1", 1),
     "go-zookeeper/go-waits": ("/locks/a", "kazoo Lock or Election", "detected", "py-worker", 1),
     "go-zookeeper/two-go-clients": ("/locks/a", "go-zookeeper Lock", "detected", "go-1", 2),
@@ -58,7 +58,7 @@ STAGES = {
     "pinot/no-table": ("/PinotCluster", "Pinot", "detected", PINOT_LEADER, 5),
     "pinot/broker-stopped": ("/PinotCluster", "Pinot", "critical", PINOT_LEADER, 4),
     "pulsar/all-lost": ("/loadbalance", "Pulsar", "critical", "", 0),
-    "spring-cloud-zookeeper/all-down": ("/services/orders", "Curator ServiceDiscovery", "critical", "", 2),
+    "spring-cloud-zookeeper/all-down": ("/services/orders", "Curator ServiceDiscovery", "unknown", "", 2),
     "spring-cloud-zookeeper/one-out-of-service": ("/services/orders", "Curator ServiceDiscovery", "detected", "", 2),
     "storm/all-lost-with-topology": ("/storm", "Storm", "critical", "", 0),
     "yarn-3.5.0-curator/healthy": ("/yarn-leader-election/stream", "YARN", "detected", "rm1", 2),
@@ -270,4 +270,4 @@ def test_contender_behind_an_unknown_layout_is_not_the_holder() -> None:
 def test_spring_cloud_instance_is_disabled_by_any_status_but_up(metadata: object, is_enabled: bool) -> None:
     data = to_json(name="pay", id="1", address="a", payload={"metadata": metadata})
     (group,) = run_detector(build_tree(("/services/pay/1", A, data))).groups()
-    assert (group.state, bool(group.members[0].note)) == ("detected" if is_enabled else "critical", not is_enabled)
+    assert (group.state, bool(group.members[0].note)) == ("detected" if is_enabled else "unknown", not is_enabled)

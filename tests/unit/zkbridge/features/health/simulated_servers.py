@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from tests.support.simulated_cluster import SimulatedCluster
 from tests.unit.zkbridge.features.applications.cases import A, B, make_state
 from zkbridge.features.health.releases import TABLE_DATE
+from zkbridge.features.notifications.notifier import NotificationConfig
 from zkbridge.model.observations import FaultCounters, Member, MetricSummary, Probe, ServerMetricsReport, SessionStatus
 from zkbridge.protocol.problems import Health, Problem
 from zkbridge.storage.config import HistoryConfig
@@ -54,8 +55,8 @@ class SimulatedServers(SimulatedCluster):
     Tests change the state of the servers, and then call `run` to pass that state to the health checks.
     """
 
-    def __init__(self, size: int = 3) -> None:
-        super().__init__(lab=False, now=TABLE_DATE.timestamp() * 1000)
+    def __init__(self, size: int = 3, notifications: NotificationConfig | None = None, *, live: bool = True) -> None:
+        super().__init__(lab=False, live=live, now=TABLE_DATE.timestamp() * 1000, notifications=notifications)
         self.probes = {
             server_id: Probe(Member(server_id, f"zk{server_id}", 2181), 0, "follower", version="3.9.7", zxid=1 << 32)
             for server_id in map(str, range(1, size + 1))

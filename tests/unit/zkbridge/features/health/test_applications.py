@@ -43,7 +43,7 @@ def test_silence_of_a_missing_member_does_not_cover_another() -> None:
     servers.put("/solr/live_nodes/c:8983_solr", b"", B + 1)
     servers.delete("/solr/live_nodes/b:8983_solr")
     (problem,) = wait(servers, 16)
-    silence = servers.features.health.silence(CreateSilence("Known", problem.id), servers.now)
+    silence = servers.silence(CreateSilence("Known", problem.id))
     servers.delete("/solr/live_nodes/c:8983_solr")
     assert [(item.severity, item.silence) for item in wait(servers, 2)] == [(problem.severity, None)]
     servers.put("/solr/live_nodes/c:8983_solr", b"", B + 1)
@@ -76,13 +76,13 @@ def test_malformed_data_neither_passes_nor_resolves_the_problem() -> None:
 async def test_restart_does_not_resolve_an_application_that_can_no_longer_be_recognized(tmp_path: Path) -> None:
     first = SimulatedServers()
     async with persist_health(first, tmp_path):
-        first.put("/services/api/1", b'{"name":"api","id":"1","address":"h","port":1}', A)
-        first.delete("/services/api/1")
+        first.put("/hive/serverUri=h:1;sequence=0000000000", b"", A)
+        first.delete("/hive/serverUri=h:1;sequence=0000000000")
         (problem,) = wait(first, 16)
     second = SimulatedServers()
-    second.put("/services/api")
+    second.put("/hive")
     async with persist_health(second, tmp_path):
-        assert [(kept.id, bool(kept.unconfirmed_since)) for kept in wait(second, 20)] == [(problem.id, True)]
+        assert [(kept.id, kept.severity) for kept in wait(second, 20)] == [(problem.id, "critical")]
 
 
 def test_problem_is_rebuilt_only_if_its_application_changes() -> None:

@@ -16,7 +16,8 @@ from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.problems import DismissProblem, Problem
 
 HOUR_MS = 3_600_000
-SERVICE = "/services/api"
+SERVICE = "/apps/hive"
+SERVER = f"{SERVICE}/serverUri=h:1;sequence=0000000000"
 
 
 class Cluster(SimulatedServers):
@@ -34,11 +35,11 @@ class Cluster(SimulatedServers):
         return self.health.problems
 
     def start_provider(self) -> None:
-        self.put(f"{SERVICE}/1", b'{"name":"api","id":"1","address":"h","port":1}', A)
+        self.put(SERVER, b"", A)
 
     def lose_provider(self) -> Problem:
         self.start_provider()
-        self.delete(f"{SERVICE}/1")
+        self.delete(SERVER)
         return self.settle()[0]
 
     def lose_broker(self) -> Problem:
@@ -78,11 +79,11 @@ def test_vanished_application_resolves_when_it_returns() -> None:
     assert cluster.resolved == ["application"]
 
 
-def test_service_that_vanishes_while_its_problem_is_pending_is_critical_until_it_is_dismissed() -> None:
+def test_application_that_vanishes_while_its_problem_is_pending_is_critical_until_it_is_dismissed() -> None:
     cluster = Cluster()
     cluster.start_provider()
     cluster.run()
-    cluster.delete(f"{SERVICE}/1")
+    cluster.delete(SERVER)
     cluster.run(2)
     cluster.delete(SERVICE)
     (problem,) = cluster.settle()
@@ -110,7 +111,7 @@ def test_unreadable_application_stays_open_until_it_is_dismissed() -> None:
     problem = cluster.lose_provider()
     with pytest.raises(CommandError):
         cluster.dismiss(problem)
-    cluster.protect("/services")
+    cluster.protect("/apps")
     cluster.run(2, 25 * HOUR_MS)
     assert cluster.dismiss(problem)
     assert [kept.check for kept in cluster.settle()] == ["application-unreadable"]

@@ -9,7 +9,8 @@ import pytest
 
 from tests.unit.zkbridge.features.applications.cases import CASES, A, Case, to_json
 from tests.unit.zkbridge.features.health.simulated_servers import SimulatedServers, persist_health
-from zkbridge.features.health.vanished import ALL_MEMBERS, MAX_VANISHED
+from zkbridge.features.health.vanished import ALL_MEMBERS
+from zkbridge.features.notifications.messages import MAX_REMEDY_CHARS
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import SessionStatus
 from zkbridge.protocol.groups import get_application_root
@@ -23,17 +24,17 @@ class Cluster(SimulatedServers):
     def __init__(self, *cases: Case) -> None:
         super().__init__()
         for case in cases:
-            for path, (owner, data) in case.before.items():
-                self.put(path, data, owner)
+            self.create(case)
         self.run()
+
+    def create(self, case: Case) -> None:
+        for path, (owner, data) in case.before.items():
+            self.put(path, data, owner)
 
     def delete_all(self, root: str) -> None:
         """Delete the deepest znodes first, one at a time, as ``deleteall`` does."""
         for path in sorted((path for path, _ in self.tree.walk(root)), key=lambda path: -path.count("/")):
             self.delete(path)
-
-    def start_service(self, name: str) -> None:
-        self.put(f"/services/{name}/1", to_json(name=name, id="1", address="h"), A)
 
     def settle(self) -> list[Problem]:
         self.run(5, 4_000)
@@ -50,17 +51,14 @@ def test_deleted_application_is_one_critical_problem_unless_it_is_exempt(case: C
     cluster.delete_all(case.path)
     problems = [(problem.subject, problem.severity, problem.deleted_path) for problem in cluster.settle()]
     restored_path = "" if case is CLICKHOUSE else get_application_root(case.path)
-    assert problems == (
-        [] if is_exempt and "Discovery" not in group.layout else [(case.path, "critical", restored_path)]
-    )
+    assert problems == ([] if is_exempt else [(case.path, "critical", restored_path)])
 
 
 def test_application_that_returns_within_the_pending_period_is_no_problem() -> None:
-    cluster = Cluster()
-    cluster.start_service("api")
-    cluster.delete_all("/services")
+    cluster = Cluster(KAFKA)
+    cluster.delete_all("/kafka")
     cluster.run(10)
-    cluster.start_service("api")
+    cluster.create(KAFKA)
     assert not cluster.settle()
 
 
@@ -160,18 +158,32 @@ def test_outage_of_zookeeper_makes_nothing_vanish() -> None:
     assert not cluster.settle()
 
 
-def test_short_lived_services_neither_displace_nor_hide_an_established_one() -> None:
-    cluster = Cluster()
-    cluster.start_service("orders")
-    cluster.start_service("payments")
-    cluster.run(1, 10 * MINUTE_MS)
-    for batch, name in enumerate(("orders", "payments")):
-        for number in range(MAX_VANISHED + 20):
-            cluster.start_service(f"job-{batch}-{number}")
-            cluster.delete_all(f"/services/job-{batch}-{number}")
-        cluster.settle()
-        cluster.delete_all(f"/services/{name}")
-        cluster.settle()
-    names = [problem.subject.removeprefix("/services/")[:5] for problem in cluster.settle()]
-    assert sorted(names) == [*["job-0"] * (MAX_VANISHED - 2), "order", "payme"]
-    assert not cluster.features.applications.detector.known.expected
+@pytest.mark.parametrize("restart_seconds", [2, 60])
+@pytest.mark.parametrize("down_seconds", [0, 300])
+def test_deleted_kafka_stays_vanished_until_it_has_a_member(down_seconds: int, restart_seconds: int) -> None:
+    cluster = Cluster(KAFKA)
+    if down_seconds:
+        cluster.delete("/kafka/brokers/ids/1", "/kafka/brokers/ids/2", "/kafka/controller")
+        cluster.run(down_seconds // 10, 10_000)
+    cluster.delete_all("/kafka")
+    cluster.run(restart_seconds)
+    before = cluster.health.problems
+    for path in ("brokers/ids", "brokers/topics", "cluster/id", "config/changes"):
+        cluster.put(f"/kafka/{path}")
+    cluster.run(20, 10_000)
+    (problem,) = cluster.settle()
+    assert (problem.severity, problem.deleted_path, problem.unconfirmed_since) == ("critical", "/kafka", None)
+    assert before in ([], [problem])
+    assert cluster.value("groups").groups["/kafka"].state == "critical"
+    cluster.create(KAFKA)
+    assert not cluster.settle()
+
+
+def test_remedy_of_a_stopped_application_begins_with_the_repair_and_fits_into_a_notification() -> None:
+    hbase = next(case for case in CASES if case.title == "HBase")
+    cluster = Cluster(hbase)
+    cluster.delete(*(path for path, (owner, _) in hbase.before.items() if owner))
+    cluster.run(10, 10_000)
+    remedy = cluster.health.problems[0].remedy
+    assert len(remedy) <= MAX_REMEDY_CHARS
+    assert remedy.index("Start the region servers") < remedy.index("retired")

@@ -1,0 +1,63 @@
+"""Test that the outage of a real Dubbo application is one page, which only the return of a provider resolves."""
+
+from __future__ import annotations
+
+import time
+from pathlib import Path
+
+import pytest
+
+from tests.integration.conftest import Factory
+from tests.long.applications.daemons.cluster import SETTLE_SECONDS, Member
+from tests.long.applications.daemons.registries import Dubbo
+from tests.long.applications.programs import Programs
+from tests.support.polling import wait_for
+from tests.support.zooscope import Zooscope
+
+PROVIDER, CONSUMER = Member("provider", 1), Member("consumer", 1)
+# Longer than the consumer's session, the recovery period and the time for which an alert stays open.
+HOLD_SECONDS = 150
+
+
+@pytest.mark.timeout(1_200)
+@pytest.mark.parametrize("mode", ["all", "instance", "interface"])
+def test_outage_is_one_page_that_outlasts_its_consumer(
+    mode: str, make_ensemble: Factory, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    class Shop(Dubbo):
+        source = "DubboShop.java"
+        register_mode = mode
+
+    with monkeypatch.context() as patch:
+        patch.setenv("JAVA_TOOL_OPTIONS", "-Dznode.container.checkIntervalMs=1000")
+        hosts = make_ensemble(1).hosts
+    with Zooscope(tmp_path / "home", "--zookeeper", hosts, notify=True) as zooscope, Programs() as programs:
+        dubbo = Shop(programs, hosts)
+
+        def list_sent() -> list[tuple[str, str]]:
+            bodies = [body for _, body in zooscope.receiver.received if body["alert"] == "application"]
+            return [(body["state"], body["severity"]) for body in bodies]
+
+        for member in (PROVIDER, CONSUMER):
+            dubbo.start(member)
+            wait_for(f"{member} runs", lambda name=str(member): "STARTED" in programs.log(name), SETTLE_SECONDS)
+        # The checks look once a second, and an instance's interface has no znode before its first consumer.
+        time.sleep(10)
+        dubbo.stop(PROVIDER)
+        wait_for("the outage is sent", list_sent, 60)
+        page, *others = zooscope.receiver.find("application", "firing")
+        assert not others, [body["message"] for body in (page, *others)]
+        assert "shop has no provider. Consumers lack 8 interfaces" in page["message"]
+
+        dubbo.stop(CONSUMER)
+        dubbo.start(CONSUMER)
+        assert programs.wait(str(CONSUMER), SETTLE_SECONDS) == 1
+        deadline = time.monotonic() + HOLD_SECONDS
+        while time.monotonic() < deadline:
+            assert zooscope.admin.get("/api/health")["summary"].replace("`", "") == page["message"]
+            time.sleep(2)
+
+        dubbo.start(PROVIDER)
+        wait_for("the recovery is sent", lambda: len(list_sent()) > 1, SETTLE_SECONDS)
+        assert list_sent() == [("firing", "critical"), ("resolved", "critical")]
+        print(*(body["message"] for _, body in zooscope.receiver.received), sep="\n")

@@ -1,0 +1,57 @@
+"""An absence is a problem that Zooscope sees only because it remembers what was there.
+
+A retirement and an outage leave the same znodes. So an absence can always be dismissed, and closes after a day.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import NamedTuple
+
+from zkbridge.features.applications.declarations import Declaration
+from zkbridge.features.applications.detector import ApplicationDetector
+from zkbridge.protocol.base import Ms, Path
+from zkbridge.protocol.groups import ApplicationProblem
+from zkbridge.runtime.context import Context
+
+ABSENCE_RETENTION_MS = 24 * 3_600_000
+# After a longer time without a current tree, whatever is missing may have been retired.
+MAX_UNOBSERVED_MS = 3_600_000
+
+
+class Absence(NamedTuple):
+    """What is missing from the application at ``path``. `zkbridge.protocol.problems.Problem` describes most fields.
+
+    Attributes:
+        finding: Its ``subjects`` become the problem's members.
+        forget: Called when the problem is dismissed.
+        is_unchecked: Whether Zooscope cannot see now if it is still missing.
+        effects: The paths of the services whose absence this one explains.
+        vanished: The application's declaration, if all of its znodes are missing.
+    """
+
+    path: Path
+    layout: str
+    finding: ApplicationProblem
+    evidence: str
+    impact: str
+    forget: Callable[[], object]
+    closes_at: Ms | None = None
+    subject_name: str = ""
+    is_unchecked: bool = False
+    effects: tuple[Path, ...] = ()
+    vanished: Declaration | None = None
+
+
+def is_undecided(context: Context, detector: ApplicationDetector, path: Path, declaration: Declaration) -> bool:
+    """Return whether the application is still being read or evaluated."""
+    return path in detector.pending_groups or context.tree.is_reloading(declaration.root_path(path))
+
+
+def is_concealed(context: Context, detector: ApplicationDetector, path: Path, declaration: Declaration) -> bool:
+    """Return whether the application may still exist, although it is not recognized."""
+    root, hidden = declaration.root_path(path), context.hidden
+    if hidden.hides(root) or context.tree.is_unreadable_at_or_above(root) or detector.enclosing_application(path):
+        return True
+    lacks_data = bool(declaration.data_contains) and hidden.redacts(root)
+    return root in context.tree and (lacks_data or detector.may_have_hidden_members(path, declaration))
