@@ -100,7 +100,7 @@ class ReadContext:
         self.required_ephemerals: set[str] = set()
         # The required znodes whose absence is no fault of its own. See `ZnodeView.has_lost_members`.
         self.containers: set[str] = set()
-        # For ``read`` only: the required znodes that have been missing for `MAX_ABSENCE_MS`.
+        # For ``read`` only: the containers that have been missing for `ABSENCE_RETENTION_MS`.
         self.long_missing: set[str] = set()
         # For ``read`` only: the required znodes that earlier calls have seen.
         self.seen: Collection[str] = ()
@@ -238,10 +238,9 @@ class ZnodeView:
         return exists or (is_owner_active and self.path in context.seen)
 
     def has_lost_members(self) -> bool:
-        """Return whether this container znode is empty, or has just been removed. For ``read`` only.
+        """Return whether this container znode is empty, or has been removed. For ``read`` only.
 
-        ZooKeeper can remove it at any time, so its absence counts for long enough that the problem becomes active.
-        The health check then keeps the problem open, until it is dismissed or expires.
+        A role that was retired leaves the same znodes, so a removal counts only until it is dismissed, or for a day.
         """
         self._context.containers.add(self.path)
         return self.require(is_ephemeral=True) and (

@@ -398,6 +398,12 @@ class ApplicationDetector:
         if path in self._groups:
             self._dirty.add(path)  # What is still readable becomes known again.
 
+    def forget_removed_containers(self, path: str) -> None:
+        """Accept that the roles of an application whose containers ZooKeeper has removed have no members."""
+        self.required_znodes.forget_removed_containers(path)
+        self._evaluated_at.pop(path, None)
+        self._dirty.add(path)
+
     def pop_shard_leaders(self) -> dict[str, Mapping[str, str]]:
         """Return `ApplicationStatus.shard_leaders` for each group that was evaluated since the last call."""
         return self._builder.pop_shard_leaders()

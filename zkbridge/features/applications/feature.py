@@ -128,6 +128,10 @@ class ApplicationsFeature:
         self._detect_groups(now_ms)
         self.tree_reloaded.send()
 
+    def forget_removed_containers(self, path: str, now_ms: Ms) -> None:
+        self.detector.forget_removed_containers(path)
+        self._detect_groups(now_ms)
+
     def _detect_groups(self, now_ms: Ms) -> None:
         session = self._context.session
         self._detected_at_ms = now_ms

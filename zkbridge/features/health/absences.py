@@ -14,7 +14,6 @@ from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.groups import ApplicationProblem
 from zkbridge.runtime.context import Context
 
-ABSENCE_RETENTION_MS = 24 * 3_600_000
 # After a longer time without a current tree, whatever is missing may have been retired.
 MAX_UNOBSERVED_MS = 3_600_000
 

@@ -180,7 +180,11 @@ class ApplicationMonitor:
 
         self._update_absences(groups, now_ms)
         self._built = {path: self._build_if_changed(group) for path, group in groups.items() if group.problems}
-        problems = [self._add_deleted_znodes(problem) for _, built in self._built.values() for problem in built]
+        problems = [
+            self._add_deadline(self._add_deleted_znodes(problem), now_ms)
+            for _, built in self._built.values()
+            for problem in built
+        ]
         problems += self._build_absence_problems()  # That an application has vanished replaces what its remains show.
         yield CheckResult(
             APPLICATION,
@@ -216,7 +220,7 @@ class ApplicationMonitor:
         is_unreadable = self._context.tree.is_unreadable_at_or_above
         return CheckResult(APPLICATION_UNREADABLE, problems, is_unknown_subject=is_unreadable)
 
-    def forget(self, problem: Problem) -> None:
+    def forget(self, problem: Problem, now_ms: Ms) -> None:
         """Forget what has left, or the applications that are unreadable, if ``problem`` reports them."""
         for problem_id in (problem.id, *self._parts.get(problem.id, ())):
             if problem_id in self._absences:
@@ -228,6 +232,21 @@ class ApplicationMonitor:
                     detector.forget_lost(path)
         self._applications.history.forget_departed(lambda path: APPLICATION.get_problem_id(path) == problem.id)
         self._built.clear()
+        if self._find_deadline(problem) is not None:
+            self._applications.forget_removed_containers(problem.subject, now_ms)
+
+    def _find_deadline(self, problem: Problem) -> Ms | None:
+        """Return when the last of the application's removed containers stops counting, if the problem covers them."""
+        if problem.id != APPLICATION.get_problem_id(problem.subject):
+            return None
+        return max(self._applications.detector.required_znodes.get_deadlines(problem.subject).values(), default=None)
+
+    def _add_deadline(self, problem: Problem, now_ms: Ms) -> Problem:
+        """Let a problem end like an absence if it reports a role whose container is gone, such as Druid's brokers."""
+        deadline_ms = self._find_deadline(problem)
+        if deadline_ms is None or deadline_ms <= now_ms:
+            return problem
+        return replace(problem, closes_at=deadline_ms, is_dismissible=True)
 
     def _has_lost_znode(self, problem: Problem) -> bool:
         """Return whether a required znode has gone missing during an active problem. It may have shown the fault."""

@@ -292,7 +292,7 @@ class HealthFeature:
             )
         if request.members is not None and not set(problem.members) <= set(request.members):
             raise CommandError("invalid-state", "Further members have gone missing.", "Review the problem again.")
-        self.application_monitor.forget(problem)
+        self.application_monitor.forget(problem, now_ms)
         self.evaluate(now_ms, request)
         return Dismissal(is_closed=self.tracker.get_active(problem.id) is None)
 

@@ -17,7 +17,8 @@ from msgspec.structs import replace
 from zkbridge.features.applications.declarations import Interfaces
 from zkbridge.features.applications.detector import ApplicationDetector
 from zkbridge.features.applications.dubbo import REGISTRY, get_interface_key
-from zkbridge.features.health.absences import ABSENCE_RETENTION_MS, Absence
+from zkbridge.features.applications.required_znodes import ABSENCE_RETENTION_MS
+from zkbridge.features.health.absences import Absence
 from zkbridge.model.clock_steps import shift_fields, shift_values
 from zkbridge.model.text import format_count, format_names, sanitize_name
 from zkbridge.model.znode import join, parent_of

@@ -15,7 +15,8 @@ from msgspec.structs import replace
 
 from zkbridge.features.applications.detector import ApplicationDetector
 from zkbridge.features.applications.recipes import SERVICE_DISCOVERY
-from zkbridge.features.health.absences import ABSENCE_RETENTION_MS, Absence, is_concealed, is_undecided
+from zkbridge.features.applications.required_znodes import ABSENCE_RETENTION_MS
+from zkbridge.features.health.absences import Absence, is_concealed, is_undecided
 from zkbridge.model.clock_steps import shift_fields
 from zkbridge.model.znode import name_of
 from zkbridge.protocol.base import Ms, Path

@@ -18,7 +18,7 @@ from typing import NamedTuple
 import msgspec
 from msgspec.structs import replace
 
-from zkbridge.features.health.absences import ABSENCE_RETENTION_MS
+from zkbridge.features.applications.required_znodes import ABSENCE_RETENTION_MS
 from zkbridge.features.health.check import Check, CheckResult, rename_problem_id
 from zkbridge.features.health.incidents import IncidentLog
 from zkbridge.model.clock_steps import shift, shift_fields

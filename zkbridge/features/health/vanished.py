@@ -15,7 +15,8 @@ from zkbridge.features.applications.declarations import Declaration
 from zkbridge.features.applications.detector import ApplicationDetector
 from zkbridge.features.applications.known import Expected
 from zkbridge.features.applications.registry import DECLARATIONS
-from zkbridge.features.health.absences import ABSENCE_RETENTION_MS, Absence, is_concealed, is_undecided
+from zkbridge.features.applications.required_znodes import ABSENCE_RETENTION_MS
+from zkbridge.features.health.absences import Absence, is_concealed, is_undecided
 from zkbridge.model.znode import join, name_of
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.groups import ApplicationProblem

@@ -27,8 +27,7 @@ from zkbridge.features.applications.clickhouse import MAX_DELAYED_DROP_MS
 from zkbridge.features.applications.deadlines import RETRY_MS
 from zkbridge.features.applications.detector import ApplicationDetector
 from zkbridge.features.applications.history import UNSTABLE_WINDOW_MS
-from zkbridge.features.applications.required_znodes import MAX_ABSENCE_MS
-from zkbridge.features.health.absences import ABSENCE_RETENTION_MS
+from zkbridge.features.applications.required_znodes import ABSENCE_RETENTION_MS, MAX_ABSENCE_MS
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.visibility import ancestors
 from zkbridge.model.znode import Znode, join, parent_of
@@ -339,7 +338,7 @@ def test_role_whose_container_is_removed_stays_a_problem_that_can_end(
     apply(servers, case, {container: DELETED}, 1_000)
     servers.run(8, 8_000)
     (problem,) = servers.health.problems
-    assert (problem.severity, problem.is_dismissible) == (severity, True)
+    assert (problem.severity, problem.is_dismissible, problem.unconfirmed_since) == (severity, True, None)
     if ending == "returns":
         apply(servers, case, members)
     elif ending == "dismissed":
@@ -348,6 +347,7 @@ def test_role_whose_container_is_removed_stays_a_problem_that_can_end(
         servers.run(1, ABSENCE_RETENTION_MS)
     servers.run(5, 16_000)
     assert not [problem for problem in servers.health.problems if problem.check == "application"]
+    assert servers.value("incidents").incidents[0].is_unresolved == (ending != "returns")
 
 
 def test_znode_that_was_already_missing_does_not_keep_a_problem_open() -> None:
