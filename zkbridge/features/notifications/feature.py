@@ -11,6 +11,7 @@ import msgspec
 from zkbridge.common.alert_rules import InvalidRuleError, Rule, parse_rule
 from zkbridge.features.health.feature import HealthFeature
 from zkbridge.features.health.rule_kinds import KINDS
+from zkbridge.features.health.tree_monitor import explain_unusable_tree
 from zkbridge.features.notifications.election import SenderElection
 from zkbridge.features.notifications.failures import Failure
 from zkbridge.features.notifications.heartbeat import Heartbeat
@@ -137,6 +138,9 @@ class NotificationsFeature:
             self._changed.send()
         is_standby = election is not None and not election.role.sends
         pending = {problem.id for problem in self._health.tracker.tracked if problem.state == "pending"}
+        if explain_unusable_tree(self._context):  # An application that had recovered may have failed again.
+            outboxes = self.notifier.outboxes.values()
+            pending.update(key for outbox in outboxes for alert in outbox.alerts.values() for key in alert.members)
         self.notifier.update(problems, self._monitor.rules, is_standby, now_ms, pending)
         if self._heartbeat is not None:
             self._heartbeat.note_evaluation(self._context.to_monotonic(now_ms))
