@@ -14,6 +14,7 @@ from tests.unit.zkbridge.features.applications.cases import to_json
 from tests.unit.zkbridge.features.health.simulated_registry import HOUR_MS, MINUTE_MS, SimulatedRegistry
 from zkbridge.features.notifications.messages import Notification, format_for_webhook
 from zkbridge.features.notifications.notifier import NotificationConfig
+from zkbridge.model.observations import SessionStatus
 from zkbridge.protocol.alerts import Route
 
 INTERFACES = [f"org.shop.Service{number:02}" for number in range(30)]
@@ -27,12 +28,15 @@ class Pager:
         self.open: set[str] = set()
         self.messages: list[dict[str, Any]] = []
         self.now = 0.0
+        self.paged_at: dict[str, float] = {}
 
     async def send(self, notification: Notification) -> None:
         body = format_for_webhook(notification)
         is_firing = body["state"] == "firing"
         kind = "update" if body["key"] in self.open else "page"
         self.messages.append(body | {"kind": kind if is_firing else "end", "received_at": self.now})
+        if is_firing and kind == "page":
+            self.paged_at[body["key"]] = self.now
         (self.open.add if is_firing else self.open.discard)(body["key"])
 
     def select(self, kind: str) -> list[dict[str, Any]]:
@@ -81,7 +85,8 @@ class Day:
             ends,
         )
         assert [page["severity"] for page in self.pager.select("page")] == ["critical"] * critical
-        assert critical or ends or not self.pager.messages
+        assert all(message["severity"] == "critical" for message in self.pager.messages)
+        assert not self.pager.select("end") or ends
 
     def start_broker(self, number: int) -> None:
         session = self.brokers[number] = self.registry.zxid
@@ -101,6 +106,7 @@ class Day:
         """Return the only page of an outage that has just begun, which must arrive within a minute."""
         await self.wait(MINUTE_MS)
         (page,) = self.chat.select("page")
+        assert len(self.pager.select("page")) == (page["severity"] == "critical")
         await self.wait(3 * MINUTE_MS, 20_000)
         return page
 
@@ -118,7 +124,9 @@ async def test_only_real_outages_page_and_nothing_is_resolved_while_it_is_down()
         names = ["orders", "payments", "legacy", "flaky", "web-v1", *BURST]
         sessions = {name: registry.start_service(name) for name in names}
         shop = registry.start_provider("shop", INTERFACES)
-        registry.start_consumer([*INTERFACES, *(f"org.unused.Service{number}" for number in range(25))])
+        web = registry.start_consumer([*INTERFACES, *(f"org.unused.Service{number}" for number in range(25))])
+        mail = registry.start_provider("mail", ["org.Mail"])
+        registry.start_consumer(["org.Mail"])
         await day.idle(10 * MINUTE_MS)
 
     with day.event("A young service is deployed under a new name"):
@@ -146,6 +154,18 @@ async def test_only_real_outages_page_and_nothing_is_resolved_while_it_is_down()
             registry.end_session(session)
             await day.wait(20_000)
         await day.idle(HOUR_MS)
+
+    with day.event("A Dubbo application is deployed under a new name", warnings=1):
+        registry.start_provider("mail-v2", ["org.Mail"])
+        await day.wait(20_000)
+        registry.end_session(mail)
+        await day.wait(4 * MINUTE_MS)
+
+    with day.event("The warning about its old name is dismissed", ends=1):
+        (problem,) = registry.features.health.tracker.active
+        assert registry.dismiss(problem)
+        await day.wait(STEP_MS)
+    assert day.chat.messages[0]["message"].startswith("No longer observed")
 
     with day.event("An old service is deployed under a new name", warnings=1):
         registry.start_service("web-v3")
@@ -211,6 +231,21 @@ async def test_only_real_outages_page_and_nothing_is_resolved_while_it_is_down()
         message = (await day.expect_page())["message"]
         assert all(part in message for part in ("shop", "30 interfaces", INTERFACES[0]))
 
+    with day.event("The consumer exits, Zooscope restarts, and both critical outages become crash loops"):
+        registry.end_session(web)
+        await day.wait(3 * MINUTE_MS)
+        registry = day.registry = SimulatedRegistry(registry.save(), day.config)
+        await day.wait(3 * MINUTE_MS)
+        registry.start_consumer(INTERFACES)
+        for _ in range(2):
+            await day.wait(5 * MINUTE_MS, 10_000)
+            shop = registry.start_provider("shop", INTERFACES)
+            day.start_broker(1)
+            await day.wait(56_000)
+            registry.end_session(shop)
+            day.stop_broker(1)
+        await day.wait(5 * MINUTE_MS, 10_000)
+
     with day.event("All three recover", ends=3):
         for number in (1, 2, 3):
             day.start_broker(number)
@@ -224,4 +259,24 @@ async def test_only_real_outages_page_and_nothing_is_resolved_while_it_is_down()
     with day.event("A day has passed for everything that was left", ends=7):
         await day.wait(25 * HOUR_MS, 30 * MINUTE_MS)
     assert all(end["message"].startswith("No longer observed") for end in day.chat.select("end"))
+    for end in day.chat.select("end"):
+        assert end["received_at"] - day.chat.paged_at[end["key"]] >= 24 * HOUR_MS - MINUTE_MS
     assert not day.chat.open
+
+
+async def test_alert_does_not_end_while_zooscope_cannot_see_a_relapse() -> None:
+    day = Day()
+    registry = day.registry
+    shop = registry.start_provider("shop", INTERFACES)
+    registry.start_consumer(INTERFACES)
+    await day.wait(MINUTE_MS)
+    with day.event("The provider dies again while Zooscope is disconnected", critical=1):
+        registry.end_session(shop)
+        await day.wait(MINUTE_MS)
+        shop = registry.start_provider("shop", INTERFACES)
+        await day.wait(40_000)
+        registry.inputs.session.send(SessionStatus("connecting", registry.now, 1), registry.now)
+        registry.end_session(shop)
+        await day.wait(100_000)
+        registry.inputs.session.send(SessionStatus("live", registry.now, 1), registry.now)
+        await day.wait(2 * MINUTE_MS)

@@ -429,7 +429,8 @@ class Interfaces(NamedTuple):
     once_provided: Set[str] = frozenset()
     # The applications that provide something.
     applications: Set[str] = frozenset()
-    has_consumers: bool = False
+    # The keys that have consumers.
+    consumed: Set[str] = frozenset()
 
 
 class ApplicationStatus(NamedTuple):

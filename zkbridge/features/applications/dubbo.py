@@ -284,9 +284,12 @@ def _summarize(services: list[_Service], urls: Iterable[ZnodeView], *, has_seen_
     provided: set[str] = set()
     unknown: set[str] = set()
     once_provided = set()
+    consumed: set[str] = set()
     applications = {_get_parameter(url.name, "application") for url in urls if "/providers/" in url.path}
     for service in services:
         key, any_key = service.key, _format_key(service.interface, _ANY, _ANY)
+        if service.consumer_count:
+            consumed.update((key, any_key))
         if service.provider_count:
             provided.update((key, any_key))
             applications.add(service.application)
@@ -308,7 +311,7 @@ def _summarize(services: list[_Service], urls: Iterable[ZnodeView], *, has_seen_
         unprovided=unprovided,
         once_provided=once_provided,
         applications=applications,
-        has_consumers=any(service.consumer_count for service in services),
+        consumed=consumed,
     )
 
 

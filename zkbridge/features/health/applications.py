@@ -175,10 +175,13 @@ class ApplicationMonitor:
             )
 
         def is_forgotten(problem: Problem) -> bool:
+            if problem.id in unrecovered:
+                return True
             departed = self._applications.history.get_departed(problem.subject)
             return problem.subject == ZOOSCOPE_SUBJECT or any(member in departed for member in problem.members)
 
         self._update_absences(groups, now_ms)
+        unrecovered = {_get_problem_id(path, key) for path, key in self._providers.unrecovered}
         self._built = {path: self._build_if_changed(group) for path, group in groups.items() if group.problems}
         problems = [
             self._add_deadline(self._add_deleted_znodes(problem), now_ms)

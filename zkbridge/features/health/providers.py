@@ -75,19 +75,21 @@ class _Registry(msgspec.Struct, frozen=True):
     Attributes:
         providers: The application of each key that had a provider when Zooscope last looked.
         dismissed: For each key whose lack of a provider was dismissed, about when it last had consumers.
-        consumers_left_at_ms: When the registry lost its last consumer, or None while it has one.
+        consumed: The keys that had consumers when Zooscope last looked.
+        consumers_left_at_ms: When each key that had consumers within the last minute lost them.
     """
 
     providers: dict[str, str] = {}
     departures: dict[str, _Departure] = {}
     dismissed: dict[str, Ms] = {}
-    consumers_left_at_ms: Ms | None = -ABSENCE_RETENTION_MS
+    consumed: frozenset[str] = frozenset()
+    consumers_left_at_ms: dict[str, Ms] = {}
 
     def shift(self, step_ms: float) -> _Registry:
         fields = ("left_at_ms", "running_since_ms")
         departures = {key: shift_fields(departure, step_ms, *fields) for key, departure in self.departures.items()}
         shifted = replace(self, departures=departures, dismissed=shift_values(self.dismissed, step_ms))
-        return shift_fields(shifted, step_ms, "consumers_left_at_ms")
+        return replace(shifted, consumers_left_at_ms=shift_values(self.consumers_left_at_ms, step_ms))
 
 
 class ProviderMemory:
@@ -95,12 +97,18 @@ class ProviderMemory:
 
     Args:
         is_active: Returns whether the registry at a path has an active problem with a key.
+
+    Attributes:
+        unrecovered: The path and key of each active problem from which the last update has removed an interface that
+            still has no provider. If the problem ends now, that is no recovery. For example, the interface has become
+            a problem of its own, or the consumers of a replaced version have left.
     """
 
     def __init__(self, detector: ApplicationDetector, is_active: Callable[[Path, str], bool]) -> None:
         self._is_active = is_active
         self._detector = detector
         self._registries: dict[Path, _Registry] = {}
+        self.unrecovered: set[tuple[Path, str]] = set()
 
     def persist(self, records: RecordStore) -> None:
         def list_records() -> dict[str, Record[_Registry]]:
@@ -125,6 +133,7 @@ class ProviderMemory:
         """
         detector = self._detector
         deleted_count = 0
+        self.unrecovered = set()
         for path in dict.fromkeys([*self._registries, *detector.interfaces]):
             registry = self._registries.get(path, _Registry())
             if unobserved_ms >= ABSENCE_RETENTION_MS:
@@ -132,7 +141,11 @@ class ProviderMemory:
             is_active = partial(self._is_active, path)
             interfaces = detector.interfaces.get(path)
             if interfaces is not None:
-                registry = _follow(registry, interfaces, is_active, now_ms)
+                before, registry = registry.departures, _follow(registry, interfaces, is_active, now_ms)
+                for key in before.keys() & registry.departures.keys():
+                    problem_key = before[key].get_problem_key(key)
+                    if problem_key != registry.departures[key].get_problem_key(key) and is_active(problem_key):
+                        self.unrecovered.add((path, problem_key))
             elif detector.get_declaration(path) is not REGISTRY and path not in detector.pending_groups:
                 # The registry's deletion is a problem of its own. Only the outages that were reported before remain.
                 interfaces = Interfaces()
@@ -241,29 +254,31 @@ def _follow(registry: _Registry, interfaces: Interfaces, is_active: Callable[[st
         for key, any_key in interfaces.unprovided.items()
         if key not in dismissed
     }
-    consumers_left_at_ms = None if interfaces.has_consumers else registry.consumers_left_at_ms or now_ms
-    is_deserted = (
-        not providers and consumers_left_at_ms is not None and now_ms - consumers_left_at_ms < MAX_JOINT_FAILURE_MS
-    )
+    consumers_left_at_ms = {
+        key: at_ms for key, at_ms in registry.consumers_left_at_ms.items() if now_ms - at_ms < MAX_JOINT_FAILURE_MS
+    } | dict.fromkeys(registry.consumed - interfaces.consumed, now_ms)
+    is_deserted = not (providers or interfaces.consumed)
     for key, departure in departures.items():
         if key in interfaces.unknown:
             continue
         departure = _follow_application(departure, departure.application in interfaces.applications, now_ms)
         is_down = departure.running_since_ms is None
-        if is_deserted and now_ms - departure.left_at_ms < MAX_JOINT_FAILURE_MS:
-            departure = replace(departure, needed_key=departure.needed_key or key, is_held=True)
-        elif key in needed:
+        has_left_together = key in consumers_left_at_ms and now_ms - departure.left_at_ms < MAX_JOINT_FAILURE_MS
+        if is_deserted and (departure.needed_key or has_left_together):
+            needed[key] = departure.needed_key or key
+        if key in needed:
             # A consumer that starts after the provider has left may exit at once, long before a problem is active.
-            is_new_consumer = is_down and not departure.needed_key and key in registry.departures
+            was_missing = (is_down or departure.is_dropped) and key in registry.departures
+            is_new_consumer = was_missing and not (departure.needed_key or is_deserted)
             departure = replace(departure, needed_key=needed[key])
             if is_new_consumer or is_active(departure.get_problem_key(key)):
                 departure = replace(departure, is_held=True)
-        if not is_down and get_interface_key(key) in interfaces.provided:
+        if not (is_down or key in needed) and get_interface_key(key) in interfaces.provided:
             departure = replace(departure, is_held=False)  # The consumers of a replaced version are meant to leave.
         if not (departure.is_held or key in needed):
             departure = replace(departure, needed_key="")
         departures[key] = departure
-    return _Registry(providers, departures, dismissed, consumers_left_at_ms)
+    return _Registry(providers, departures, dismissed, frozenset(interfaces.consumed), consumers_left_at_ms)
 
 
 def _follow_application(departure: _Departure, is_running: bool, now_ms: Ms) -> _Departure:

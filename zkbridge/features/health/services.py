@@ -28,6 +28,8 @@ from zkbridge.storage.records import Collection, Record, RecordStore
 MIN_AGE_MS = 3_600_000
 # A service that returns within this time keeps its age, although ZooKeeper may have removed its container.
 NAME_RETENTION_MS = 3_600_000
+# A service that leaves again this soon after its warning has not recovered, whatever its age.
+MIN_RETURN_MS = 120_000
 # This applies separately to those with a warning, so that short-lived services cannot displace them.
 MAX_ABSENT_SERVICES = 5_000
 
@@ -45,9 +47,11 @@ class _Service(msgspec.Struct, frozen=True):
     # When its last enabled instance left, or None while it has one.
     left_at_ms: Ms | None = None
     is_reported: bool = False
+    # When it came back from a warning.
+    returned_at_ms: Ms | None = None
 
     def shift(self, step_ms: float) -> _Service:
-        return shift_fields(self, step_ms, "created_at_ms", "left_at_ms")
+        return shift_fields(self, step_ms, "created_at_ms", "left_at_ms", "returned_at_ms")
 
 
 class ServiceMemory:
@@ -86,7 +90,9 @@ class ServiceMemory:
         for path, group in present.items():
             known = self._services.get(path)
             if len(path) <= MAX_PATH_BYTES and (known is None or (known.left_at_ms and path in enabled)):
-                self._services[path] = _Service(group.layout, self._find_creation(path, known, now_ms))
+                returned_at_ms = now_ms if known is not None and known.is_reported else None
+                created_at_ms = self._find_creation(path, known, now_ms)
+                self._services[path] = _Service(group.layout, created_at_ms, returned_at_ms=returned_at_ms)
 
         yield from self._follow_absent(present.keys(), enabled, now_ms)
 
@@ -98,7 +104,9 @@ class ServiceMemory:
             if service.left_at_ms is None:
                 if self._is_unknown(path):
                     continue
-                service = replace(service, left_at_ms=now_ms, is_reported=now_ms - service.created_at_ms >= MIN_AGE_MS)
+                is_old = now_ms - service.created_at_ms >= MIN_AGE_MS
+                has_relapsed = service.returned_at_ms is not None and now_ms - service.returned_at_ms < MIN_RETURN_MS
+                service = replace(service, left_at_ms=now_ms, is_reported=is_old or has_relapsed)
             left_at_ms = service.left_at_ms or now_ms
             if service.is_reported and now_ms - left_at_ms >= ABSENCE_RETENTION_MS:
                 service = replace(service, is_reported=False)

@@ -62,9 +62,19 @@ def test_service_keeps_its_age_during_a_short_absence(absent_minutes: int, is_ol
     registry.remove_containers()
     registry.wait(absent_minutes * MINUTE_MS)
     session = registry.start_service("api")
-    assert not registry.wait(MINUTE_MS)
+    assert not registry.wait(3 * MINUTE_MS)
     registry.end_session(session)
     assert bool(registry.wait(MINUTE_MS)) == is_old
+
+
+def test_failed_start_after_a_long_outage_keeps_the_warning() -> None:
+    registry = lose_service()
+    registry.remove_containers()
+    registry.wait(2 * HOUR_MS)
+    session = registry.start_service("api")
+    registry.wait(20_000)
+    registry.end_session(session)
+    assert list(registry.wait(HOUR_MS)) == [SERVICE]
 
 
 @pytest.mark.parametrize(("stopped_minutes", "is_reported"), [(59, True), (61, False)])
@@ -220,6 +230,7 @@ def test_replaced_version_is_no_problem_without_consumers(seconds: int, count: i
     assert len(registry.wait(seconds * 1_000)) == count
     registry.end_session(consumer)
     assert not registry.wait(MINUTE_MS)
+    assert [incident.is_unresolved for incident in registry.value("incidents").incidents] == [True] * count
 
 
 def test_outage_ends_if_the_application_returns_with_a_new_version() -> None:
@@ -236,6 +247,38 @@ def test_partial_return_of_an_application_stays_one_problem_for_a_while() -> Non
     registry.start_provider("shop", INTERFACES[:1])
     assert list(registry.wait(4 * MINUTE_MS)) == [SHOP]
     assert list(registry.wait(2 * MINUTE_MS)) == ["/dubbo:dropped:org.Stock:1"]
+    assert [incident.is_unresolved for incident in registry.value("incidents").incidents].count(True) == 1
+
+
+def test_brief_redeployment_of_everything_without_an_interface_is_no_problem() -> None:
+    registry, consumer = lose_shop()
+    registry.end_session(consumer)
+    registry.run(4)
+    registry.start_provider("shop", INTERFACES[:1])
+    registry.start_consumer(INTERFACES[:1])
+    assert not registry.wait(10 * MINUTE_MS)
+    assert not registry.value("incidents").incidents
+
+
+def test_provider_without_consumers_is_no_part_of_a_joint_failure() -> None:
+    registry = SimulatedRegistry()
+    sessions = [registry.start_provider(name, [f"org.{name}"]) for name in ("shop", "unused")]
+    sessions.append(registry.start_consumer(["org.shop"]))
+    registry.wait(MINUTE_MS)
+    for session in sessions:
+        registry.end_session(session)
+    assert list(registry.wait(MINUTE_MS)) == [SHOP]
+
+
+def test_dropped_interface_is_a_problem_if_its_consumer_fails_to_start() -> None:
+    registry, consumer = lose_shop()
+    registry.start_provider("shop", INTERFACES[:1])
+    registry.end_session(consumer)
+    assert not registry.wait(MINUTE_MS)
+    consumer = registry.start_consumer(INTERFACES)
+    registry.run(2)
+    registry.end_session(consumer)
+    assert list(registry.wait(MINUTE_MS)) == ["/dubbo:dropped:org.Stock:1"]
 
 
 def test_reference_to_a_version_that_never_existed_makes_no_retirement_critical() -> None:
