@@ -18,8 +18,10 @@ from zkbridge.protocol.frames import Binding
 # A browser that exceeds either limit is considered behind. It gets no topic updates until it has caught up.
 MAX_UNACKED_FRAMES = 64
 MAX_UNACKED_BYTES = 512 * 1024
-# A browser has caught up when at most this many frames are unacknowledged.
+# A browser has caught up when at most this many frames and bytes are unacknowledged. Without the second limit, several
+# large snapshots could queue up.
 CAUGHT_UP_FRAMES = 8
+CAUGHT_UP_BYTES = MAX_UNACKED_BYTES // 2
 
 
 class HubCounters:
@@ -59,6 +61,7 @@ class BrowserConnection:
         invite: What the link of an invited viewer is bound to.
         clusters: The names of all clusters that the user can read.
         missed_topics: The topics that changed while the browser was behind. Their full values must be sent again.
+            The one that has waited longest comes first, so that a large, busy topic cannot starve the others.
     """
 
     def __init__(self, send: Callable[[str], Awaitable[None]], close: Callable[[int, str], Awaitable[None]]) -> None:
@@ -71,7 +74,7 @@ class BrowserConnection:
         # A placeholder, which the hub replaces with its own counters.
         self.counters = HubCounters()
         self.topics: set[str] = set()
-        self.missed_topics: set[str] = set()
+        self.missed_topics: dict[str, None] = {}
         self.is_behind = False
         self.is_closing = False
         self._send = send
@@ -115,7 +118,7 @@ class BrowserConnection:
         if frame_count > self._acked_count:
             self._awaiting_ack_since = now
         self._acked_count = frame_count
-        if self.is_behind and len(self._unacked_sizes) <= CAUGHT_UP_FRAMES:
+        if self.is_behind and len(self._unacked_sizes) <= CAUGHT_UP_FRAMES and self._unacked_bytes <= CAUGHT_UP_BYTES:
             self.is_behind = False
             return True
         return False

@@ -356,7 +356,7 @@ class Hub:
     def _remove_subscriber(self, browser: BrowserConnection, key: str) -> None:
         self._cache[key].subscribers.remove(browser)
         browser.topics.remove(key)
-        browser.missed_topics.discard(key)
+        browser.missed_topics.pop(key, None)
         if _has_parameters(key):
             self._get_slots(key).release(browser.user)
 
@@ -370,8 +370,9 @@ class Hub:
     def ack(self, browser: BrowserConnection, frame_count: int) -> None:
         """Record an acknowledgment and resend missed topics. Raise `ValueError` if the count is invalid."""
         if browser.ack(frame_count, time.monotonic()):
-            for key in list(browser.missed_topics):
-                browser.missed_topics.discard(key)
+            while browser.missed_topics and not browser.is_behind:
+                key = next(iter(browser.missed_topics))
+                del browser.missed_topics[key]
                 self._send_snapshot(browser, key)
 
     def send_error(self, browser: BrowserConnection, error: ErrorInfo, topic: str = "") -> None:
@@ -381,7 +382,7 @@ class Hub:
         """Send the topic's cached value, if any. If the browser is lagging, defer this until it has caught up."""
         topic = self._cache[key]
         if browser.is_behind:
-            browser.missed_topics.add(key)
+            browser.missed_topics.setdefault(key)
         elif topic.value is not None:
             if not topic.snapshot:
                 topic.snapshot = _encode(Snapshot(key, topic.generation, topic.seq, topic.value))
@@ -458,7 +459,7 @@ class Hub:
             if not browser.is_behind:
                 browser.push(text, now)
             else:
-                browser.missed_topics.add(key)
+                browser.missed_topics.setdefault(key)
 
     def _on_bridge_state(self, state: str) -> None:
         """Notify browsers immediately of a new bridge state."""

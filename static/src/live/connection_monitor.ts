@@ -55,6 +55,7 @@ export class ConnectionMonitor {
       status: store.latest("status"),
       isStatusFromThisConnection: store.isFresh("status"),
       hasOutdatedValues: store.outdated,
+      waitingSince: store.waitingSince,
       offset: clock.offset,
       now: Date.now(),
     });
@@ -86,7 +87,7 @@ export class ConnectionMonitor {
     if (frame.type === "hello") return this.handleHello(frame, receivedAt);
     if (frame.type === "heartbeat") return this.handleHeartbeat(frame, receivedAt);
     this.options.store.handleFrame(frame);
-    // A snapshot frame carries a topic's full value. If that topic was the last outdated one, the status changes.
+    // A snapshot frame carries a topic's full value. If that topic was the last awaited one, the status changes.
     if (frame.type === "snapshot") this.reportIfChanged();
   }
 

@@ -9,6 +9,8 @@ import type { ConnectionStatus } from "./view";
 
 /** Without a heartbeat for this long, the data counts as stale. */
 export const HEARTBEAT_TIMEOUT_MS = 3_000;
+/** A page that has waited this long for a topic is not live. */
+const MAX_TOPIC_WAIT_MS = 5_000;
 
 /**
  * The state of the WebSocket, with times on the browser's clock. For an open socket, `since` is when it opened.
@@ -35,6 +37,8 @@ export interface ConnectionInputs {
   isStatusFromThisConnection: boolean;
   /** Whether any value on the page predates the current connection or the last restart of the bridge. */
   hasOutdatedValues: boolean;
+  /** See `TopicStore.waitingSince`. */
+  waitingSince: number;
   /** The bridge's clock minus the browser's clock, in ms. */
   offset: number;
   /** The current time on the browser's clock. */
@@ -77,7 +81,7 @@ function checkHeartbeat({ socket, heartbeat, offset, now }: ConnectionInputs): C
 
 /** Returns null if the page is not waiting for topics to be sent. */
 function checkTopics(inputs: ConnectionInputs): ConnectionStatus | null {
-  const { socket, heartbeat, status, isStatusFromThisConnection, hasOutdatedValues, offset } = inputs;
+  const { socket, heartbeat, status, isStatusFromThisConnection, hasOutdatedValues, waitingSince, offset, now } = inputs;
   // The wait began when the socket opened or when the bridge's state last changed, whichever was later.
   const since = Math.max(socket.since + offset, heartbeat?.frame.since ?? 0);
   if (!status || !isStatusFromThisConnection)
@@ -86,6 +90,10 @@ function checkTopics(inputs: ConnectionInputs): ConnectionStatus | null {
   const impliesCurrentData = ["live", "catching-up", "read-only", "on-demand", "data-directory"].includes(status.state);
   if (hasOutdatedValues && impliesCurrentData)
     return { state: "CONNECTING", since, reason: "Waiting for current data.", stale: true };
+  if (status.state === "live" && now - waitingSince >= MAX_TOPIC_WAIT_MS) {
+    const reason = "This page is still waiting for some of its data.";
+    return { state: "CATCHING UP", since: waitingSince + offset, reason, stale: false };
+  }
   return null;
 }
 

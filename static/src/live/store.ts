@@ -28,6 +28,8 @@ interface TopicEntry {
   seq: number;
   /** While a snapshot is pending, the value is outdated and deltas are ignored. */
   awaitingSnapshot: boolean;
+  /** When the page last asked for a snapshot, on the browser's clock. */
+  requestedAt: number;
   /** The error that the server has reported since the last snapshot, if any. */
   error: ErrorInfo | null;
   /** Listeners that receive the displayed value. */
@@ -126,8 +128,14 @@ export class TopicStore {
   private addEntry(topic: string): TopicEntry {
     const entry = createEntry();
     this.entries.set(topic, entry);
-    if (this.isConnected) this.sendRequest("subscribe", topic);
+    if (this.isConnected) this.requestSnapshot(topic, entry);
     return entry;
+  }
+
+  private requestSnapshot(topic: string, entry: TopicEntry): void {
+    entry.awaitingSnapshot = true;
+    entry.requestedAt = Date.now();
+    this.sendRequest("subscribe", topic);
   }
 
   /** Returns the displayed value: the latest one, or the pinned one while the store is frozen. */
@@ -165,18 +173,24 @@ export class TopicStore {
     );
   }
 
+  /** When the page asked for the topic that it has awaited longest, or Infinity if it awaits none. */
+  get waitingSince(): number {
+    const awaited = [...this.entries.values()].filter((entry) => entry.awaitingSnapshot && entry.error === null);
+    return Math.min(...awaited.map(({ requestedAt }) => requestedAt));
+  }
+
   /** Marks all values as outdated after a backend restart or outage. The server then sends new snapshots on its own. */
   markOutdated(): void {
-    for (const entry of this.entries.values()) entry.awaitingSnapshot = true;
+    for (const entry of this.entries.values()) {
+      entry.awaitingSnapshot = true;
+      entry.requestedAt = Date.now();
+    }
   }
 
   /** Resubscribes to all topics on a new connection. The old values remain until their snapshots arrive. */
   opened(): void {
     this.isConnected = true;
-    for (const [topic, entry] of this.entries) {
-      entry.awaitingSnapshot = true;
-      this.sendRequest("subscribe", topic);
-    }
+    for (const [topic, entry] of this.entries) this.requestSnapshot(topic, entry);
   }
 
   /** Records that the connection has closed. Subscriptions are kept for the next `opened`. */
@@ -210,9 +224,7 @@ export class TopicStore {
     const isNextInSequence = epoch === entry.epoch && seq === entry.seq + 1;
     if (!isNextInSequence || !entry.latest || !isObject(patch)) {
       // Subscribing again makes the server send a new snapshot.
-      entry.awaitingSnapshot = true;
-      this.sendRequest("subscribe", topic);
-      return;
+      return this.requestSnapshot(topic, entry);
     }
     entry.latest = applyPatch(entry.latest, patch);
     entry.seq = seq;
@@ -234,7 +246,7 @@ export class TopicStore {
     if (entry.error?.code !== "too-many") return;
     setTimeout(() => {
       const isStillWanted = this.entries.get(topic) === entry;
-      if (this.isConnected && entry.error && isStillWanted) this.sendRequest("subscribe", topic);
+      if (this.isConnected && entry.error && isStillWanted) this.requestSnapshot(topic, entry);
     }, RESUBSCRIBE_DELAY_MS);
   }
 
@@ -290,6 +302,7 @@ function createEntry(): TopicEntry {
     epoch: 0,
     seq: 0,
     awaitingSnapshot: true,
+    requestedAt: 0,
     error: null,
     listeners: new Set(),
     liveListeners: new Set(),

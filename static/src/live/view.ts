@@ -113,7 +113,7 @@ export type ConnectionStatus = ConnectionState & ConnectionDetails;
 
 type ConnectionState =
   | { state: "CONNECTING" | "NO QUORUM" | "BRIDGE DOWN" }
-  /** The bridge's copy of the tree lags behind ZooKeeper after a flood of changes. */
+  /** The bridge's copy of the tree lags behind ZooKeeper after a flood of changes, or a topic is slow to arrive. */
   | { state: "CATCHING UP" }
   /** Either the bridge has lost its connection to ZooKeeper, or the browser receives nothing from the bridge. */
   | { state: "STALE" }
