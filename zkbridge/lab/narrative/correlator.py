@@ -13,7 +13,7 @@ partition or a disconnection, or the session end or recovery that followed it.
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from itertools import pairwise
 from math import inf
@@ -23,7 +23,7 @@ import msgspec
 
 from zkbridge.features.applications.names import ClientNames, find_changed_members, put_bounded
 from zkbridge.lab.narrative import types as ev
-from zkbridge.lab.narrative.log import EventKey, EventLog, iter_causes, link_cause
+from zkbridge.lab.narrative.log import MAX_EVENTS, EventKey, EventLog, iter_causes, link_cause
 from zkbridge.lab.narrative.process import Process
 from zkbridge.lab.narrative.types import Event
 from zkbridge.lab.node_names import is_node
@@ -62,6 +62,7 @@ _ZNODE_EVENTS: dict[str, type[ev.ZnodeEvent]] = {
     "deleted": ev.ZnodeDeleted,
     "acl": ev.AclChanged,
 }
+_COUNTED_KINDS = frozenset(("created", *_ZNODE_EVENTS))
 
 EventT = TypeVar("EventT", bound=Event)
 
@@ -207,7 +208,7 @@ class EventCorrelator:
             self._reconnection.count += sum(change.inferred for change in changes)
         deletion_counts = Counter(change.owner for change in changes if change.kind == "deleted" and change.owner)
         ending_sessions = self._find_ending_sessions(changes)
-        for change in changes:
+        for change in self._condense(changes, previous_groups):
             if change.kind == "deleted" and change.owner:
                 self._log_ephemeral_deletion(
                     change, deletion_counts.pop(change.owner, 0), resembles_session_end=change.owner in ending_sessions
@@ -221,6 +222,39 @@ class EventCorrelator:
                 self._add(ev.GroupRemoved, at, group=path)
             elif new is not None:
                 self._update_leader(new, old, at, is_initial)
+
+    def _condense(self, changes: Sequence[Change], changed_groups: Collection[Path]) -> Sequence[Change]:
+        """Only count the changes that the log would evict at once, unless they concern a group or a node.
+
+        Two changes of each kind stand for all of those. They are the first and the last by path, so they have the same
+        common ancestor, and include it if it has changed itself.
+        """
+        if len(changes) <= MAX_EVENTS:
+            return changes
+        kept: list[Change] = []
+        surplus: defaultdict[tuple[str, ev.CreateMode], list[Change]] = defaultdict(list)
+        plain_count = 0
+        for change in reversed(changes):
+            path = change.path
+            is_plain = change.kind in _COUNTED_KINDS and not (
+                change.owner
+                or change.inferred
+                or path in changed_groups
+                or path in self._groups_by_member
+                or path == LAB_ROOT
+                or self.log.is_path_excluded(path)
+            )
+            plain_count += is_plain
+            if is_plain and plain_count > MAX_EVENTS:
+                surplus[change.kind, _create_mode(change)].append(change)
+            else:
+                kept.append(change)
+        for similar in surplus.values():
+            first, *others = sorted(similar, key=lambda change: f"{change.path}/")
+            if others:
+                kept.append(msgspec.structs.replace(others[-1], writes=sum(change.writes for change in others)))
+            kept.append(first)
+        return kept[::-1]
 
     def _update_groups(self, groups: Mapping[Path, Group | None], previous_groups: Mapping[Path, Group | None]) -> None:
         """Store the groups, and index their members."""

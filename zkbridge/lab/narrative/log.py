@@ -73,9 +73,10 @@ class EventLog:
         return event
 
     def is_excluded(self, event: Event) -> bool:
-        return bool(self._excluded_group) and (
-            event.group == self._excluded_group or f"{event.path}/".startswith(f"{self._excluded_group}/")
-        )
+        return bool(self._excluded_group) and (event.group == self._excluded_group or self.is_path_excluded(event.path))
+
+    def is_path_excluded(self, path: Path) -> bool:
+        return bool(self._excluded_group) and f"{path}/".startswith(f"{self._excluded_group}/")
 
     def register(self, event: Event, key: EventKey) -> None:
         """Make ``event`` the cause of the pending and future events that name ``key`` as their cause."""
