@@ -29,7 +29,8 @@ class Application(Struct):
     path: str
     # The leader's member name, or '' if there is no leader.
     leader: str
-    members: list[str]
+    members: Annotated[list[str], Meta(description="of a long list, only the first 50, the leader and its successor")]
+    member_count: int
     state: Annotated[
         ApplicationState, Meta(description="detected: its znodes show no problem, which does not prove that it works")
     ]
@@ -69,6 +70,7 @@ async def list_applications(request: ApiRequest) -> HttpResponse:
             path=group.path,
             leader=group.leader_name,
             members=[member.display_name for member in group.members],
+            member_count=group.member_count,
             state=group.state,
             is_unconfirmed=group.is_unconfirmed,
             message=group.message,

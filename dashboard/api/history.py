@@ -81,6 +81,10 @@ class RecordedChange(Struct):
     access: Literal["", "lost", "regained"] = ""
     # Whether `session` is or was Zooscope's own, so that `author` is one of its users.
     via_zooscope: bool = False
+    # Only with `owners=true`: the session that owned the znode, if that was ephemeral.
+    owner: str = ""
+    # If the end of that session deleted the znode, a phrase such as "its session probably expired".
+    removal_cause: str = ""
 
 
 @router.get("", summary="List recorded changes, oldest first")

@@ -32,10 +32,11 @@ _MARKUP = re.compile(r"(?P<code>`[^`|\\<]+`)|[\\`*_\[\]<>|~&#$@]|:(?=//)|(?<=www
 
 def format_incident(cluster_title: str, report: IncidentReport, ended: EndedSessions) -> str:
     problem = report.incident.problem
+    title = (problem.check == "application" and (problem.subject_name or problem.application)) or problem.title
     period = _format_interval(report.since, report.until)
     events = ((_format_interval(event.earliest, event.at), event.message, event.source) for event in report.events)
     blocks = [
-        f"# {escape(cluster_title)}: {escape(problem.title)}",
+        f"# {escape(cluster_title)}: {escape(title)}",
         *_describe_incident(report.incident, report.until),
         "## Events",
         f"These are the events of the period {period}. A single time is when Zooscope observed the event, which may "

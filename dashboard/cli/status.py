@@ -109,7 +109,9 @@ def _select(applications: list[Json], query: str) -> Json:
 
 def _read_table(api: Api, application: Json, table_id: str | None, terms: str | None) -> Json | None:
     if not application["has_tables"]:
-        note(f"{application['name']} has no tables. Its members are: {', '.join(application['members']) or 'none'}.")
+        unlisted_count = application["member_count"] - len(application["members"])
+        names = [*application["members"], *([f"and {unlisted_count:,} more"] if unlisted_count else [])]
+        note(f"{application['name']} has no tables. Its members are: {', '.join(names) or 'none'}.")
         return None
     rows: list[Json] = []
     query = {"path": application["path"], "table": table_id, "filter": terms, "limit": MAX_PAGE_ROWS}
@@ -167,12 +169,12 @@ def build_application_rows(applications: list[Json]) -> list[list[object]]:
         state = get_state(app)
         instances = similar.get(app["application"], [])
         if state in ("warning", "critical") or len(instances) <= MAX_ROWS_PER_TYPE:
-            rows.append([app["application"] or app["name"], app["path"], state, app["leader"], len(app["members"])])
+            rows.append([app["application"] or app["name"], app["path"], state, app["leader"], app["member_count"]])
         elif app is instances[0]:
             name = app["application"] or "Unrecognized layouts"
-            member_count = sum(len(instance["members"]) for instance in instances)
+            member_count = sum(other["member_count"] for other in instances)
             states = ", ".join(sorted(set(map(get_state, instances))))
-            rows.append([name, f"{len(instances):,} instances", states, "", member_count])
+            rows.append([name, f"{len(instances):,} applications", states, "", member_count])
     return rows
 
 

@@ -82,7 +82,8 @@ class Event(Message, frozen=True):
         count: The number of znodes or changes that the event covers.
         incomplete: Whether ``count`` is a lower bound, because Zooscope could not follow each change.
         recursive: Whether several znodes changed. ``path`` is then their deepest common ancestor.
-        detail: What a server, the network stack or a check reported. Never a guess.
+        detail: What a server, the network stack or a check reported, or how the session of a member that left has
+            ended. An inference says "probably".
         user: The Zooscope user who requested the action.
         problem: The ID of the problem that started or ended.
         incident: The ID of that problem's incident.

@@ -1,4 +1,4 @@
-"""Messages for the ``groups`` and ``diagram`` topics."""
+"""Messages for the ``groups``, ``members`` and ``diagram`` topics."""
 
 from __future__ import annotations
 
@@ -19,6 +19,9 @@ ApplicationState = Literal["critical", "warning", "unknown", "changing", "detect
 - ``changing``: a routine transition, such as a failover, is in progress. It becomes a problem if it takes too long.
 - ``detected``: its znodes show no problem. That does not prove that it works.
 """
+
+# A longer list is sent only to the page that shows it.
+MAX_SHORT_LIST_MEMBERS = 50
 
 # Longer znode names, such as Curator's "_c_<UUID>-latch-0000000001", are not shown as member names.
 _MAX_READABLE_NAME_LENGTH = 24
@@ -113,7 +116,11 @@ class Group(Message, frozen=True):
     layout: str
     """The name of the application or recipe. Empty if the layout is not recognized."""
     members: list[Member]
-    """The members, sorted by sequence number if they have one, and otherwise by name."""
+    """The members, sorted by sequence number if they have one, and otherwise by name.
+
+    Of a long list, the ``groups`` topic has only the first 50, the leader and its successor. See the ``members`` topic.
+    As in that topic, those of a registry then have no ``path``.
+    """
     leader: Path = ""
     """The path of the leader's znode. Empty if there is no leader, for example if the first candidate is persistent."""
     leader_session: Hex = ""
@@ -180,6 +187,12 @@ class Group(Message, frozen=True):
     """Whether one of its tables lists the members."""
     write_warnings: list[WriteWarning] = []
     """The first one whose subtree contains a znode applies to it."""
+    unlisted_count: int = 0
+    """The number of members that ``members`` omits."""
+
+    @property
+    def member_count(self) -> int:
+        return len(self.members) + self.unlisted_count
 
     @property
     def leader_name(self) -> str:
@@ -249,6 +262,16 @@ class Groups(Message, frozen=True):
     """The number of groups that were omitted because of the size limit. Groups with problems take priority."""
 
 
+class Members(Message, frozen=True):
+    """Up to 1,000 members of the group that ``members?group=PATH`` selects."""
+
+    members: dict[str, Member]
+    """The members, by an arbitrary key, so that a change does not resend the list.
+
+    Each has a ``label``. To save space, ``path`` is empty if it has a session, except for the leader and its successor.
+    """
+
+
 # The ``diagram`` topic shows an application's nodes in line. ``diagram?group=PATH`` selects the
 # group.
 
@@ -316,7 +339,9 @@ class Node(Message, frozen=True):
     problem: str = ""
     """A mistake that tracing has found in the node's election logic, in one or two sentences."""
     ephemerals: list[Path] = []
-    """The paths of its ephemeral znodes."""
+    """The paths of its first ephemeral znodes."""
+    unlisted_ephemeral_count: int = 0
+    """The number of its further ephemeral znodes."""
     expires_at: Ms | None = None
     """When the session of an unresponsive or paused node will expire."""
     expiry_source: Literal["", "server", "estimated"] = ""
@@ -351,7 +376,11 @@ class Diagram(Message, frozen=True):
     """The members of one group, as drawn in the diagram on the Overview page."""
 
     nodes: dict[str, Node]
-    """The nodes, by ID."""
+    """The nodes, by ID.
+
+    Outside the lab, a registry or a group of more than 50 members has none. ``diagram?member=ID`` selects one node of
+    any group, together with the leader, its predecessor and the nodes that it watches.
+    """
     group: Path = ""
     """The group's path."""
     leader: str = ""

@@ -70,6 +70,8 @@ class ReadHistory(ReadValues, frozen=True):
     """If set, list only changes by this session."""
     data: bool = True
     """Whether to include the data. Omitting it is faster, because no ACL checks are needed."""
+    owners: bool = False
+    """Whether to look up ``owner`` and ``removal_cause``."""
     include_archive: Annotated[bool, INTERNAL] = False
 
 
@@ -111,6 +113,10 @@ class PastChange(Message, frozen=True):
     """If set, this ``acl`` entry is no change. It marks that Zooscope lost or regained read access to the subtree."""
     via_zooscope: bool = False
     """Whether ``session`` is or was Zooscope's own, so that ``author`` is one of its users."""
+    owner: Hex = ""
+    """The session that owned the znode, if that was ephemeral."""
+    removal_cause: str = ""
+    """If the end of that session deleted the znode, a phrase such as "its session probably expired"."""
 
 
 class History(PastValues, frozen=True):

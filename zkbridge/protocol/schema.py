@@ -49,6 +49,7 @@ TOPIC_VALUES: dict[str, type] = {
     "lab": lab.Lab,
     "diagram": groups.Diagram,
     "groups": groups.Groups,
+    "members": groups.Members,
     "summary": narrative.Summary,
     "events": events.Events,
     "timeline": narrative.Timeline,

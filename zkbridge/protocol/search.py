@@ -19,7 +19,7 @@ class SearchHit(Message, frozen=True):
     start: int
     end: int
     text: str = ""
-    """An excerpt of the data around the match, with undecodable bytes replaced by U+FFFD. Set only in data searches."""
+    """An excerpt around the match, of the data or of a path with an encoded URL. Undecodable bytes become U+FFFD."""
 
 
 class Search(Message, frozen=True):

@@ -154,6 +154,8 @@ class ReadEndedSessions(Request, frozen=True):
     since: UnixMs | None = None
     until: UnixMs | None = None
     limit: Annotated[int, Meta(ge=1, le=MAX_ENDED_SESSIONS_PER_PAGE)] = 100
+    session: OptionalHex = ""
+    """If set, list only this session."""
 
 
 class EndedSessions(Message, frozen=True):

@@ -2,10 +2,11 @@ import { INCIDENT_PARAM } from "../features/health";
 import { loadRecoveryDialog } from "../features/jobs";
 import { ExpireDialog } from "../features/sessions";
 import { setZxidNotation } from "../format/numbers";
+import { joinPath, nameOf, parentOf } from "../format/paths";
 import { ConnectionMonitor } from "../live/connection_monitor";
 import type { SocketState } from "../live/connection_status";
 import { hasApplicationList } from "../live/overview";
-import type { Hello } from "../live/protocol";
+import type { Hello, Problem } from "../live/protocol";
 import type { ServerClock } from "../live/server_clock";
 import type { Command, ViewState } from "../live/view";
 import type { Recording } from "../playback/recording";
@@ -115,9 +116,7 @@ export class App {
     const { services, router, onChange } = this.options;
     const { store } = services;
     renderOnTopicChanges(services, this.navigation, onChange);
-    store.subscribe("groups", () => {
-      if (this.timeTravel.isLive) closeDeletedGroup(this.navigation, services.toasts, () => this.view());
-    });
+    for (const topic of ["groups", "health"] as const) store.subscribe(topic, () => this.leaveDeletedGroup());
     this.navigation.group.switchTo(DEFAULT_GROUP);
     // A live page learns from the hello frame whether it is in a lab. A recording file has no hello frame, so it
     // always loads the lab code.
@@ -168,6 +167,31 @@ export class App {
   private get route(): Route {
     const at = this.timeTravel.linkableTime;
     return { ...this.navigation.route, ...(at === null ? {} : { at }) };
+  }
+
+  /** Leaves the page of a group that no longer exists, for whatever tells what happened to it. */
+  private leaveDeletedGroup(): void {
+    const { navigation } = this;
+    const { services, router } = this.options;
+    const { path, isDeleted } = navigation.group;
+    if (!isDeleted || !this.timeTravel.isLive) return;
+    if (!hasApplicationList(this.view())) {
+      navigation.switchGroup(DEFAULT_GROUP);
+      services.toasts.add("done", `${path} no longer exists.`, "Showing the main group instead.");
+      return;
+    }
+    const health = services.store.latest("health");
+    if (!health) return;
+    navigation.switchGroup(DEFAULT_GROUP);
+    if (navigation.page !== "overview") return;
+    // A young service has no problem of its own, but its Dubbo application can have one.
+    const isOfApplication = ({ subject, subject_name: name }: Problem): boolean =>
+      name === nameOf(path) && [subject, joinPath(parentOf(subject), "services")].includes(parentOf(path));
+    const problems = health.problems?.filter(({ subject }) => subject.startsWith("/")) ?? [];
+    const incident = (problems.find(({ subject }) => subject === path) ?? problems.find(isOfApplication))?.incident;
+    navigation.goToPage(incident ? "health" : "activity");
+    router.setParam(incident ? INCIDENT_PARAM : "path", incident ?? path);
+    services.toasts.add("note", `${path} is gone from ZooKeeper.`, `Showing its ${incident ? "incident" : "events"}.`);
   }
 
   private handleCommand(command: Command): void {
@@ -305,16 +329,6 @@ export class App {
     this.labController?.shareRoute(this.route);
     this.options.onChange();
   };
-}
-
-/** Closes the open group if it has been deleted, and notifies the user. */
-function closeDeletedGroup(navigation: Navigation, toasts: Services["toasts"], getView: () => ViewState): void {
-  const { path, isDeleted } = navigation.group;
-  if (!isDeleted) return;
-  navigation.switchGroup(DEFAULT_GROUP);
-  // The overview now shows either the list of applications or the default group, which the UI calls the main group.
-  const hint = hasApplicationList(getView()) ? "" : "Showing the main group instead.";
-  toasts.add("done", `${path} no longer exists.`, hint);
 }
 
 /** Subscribes to the topics that every page needs. */

@@ -1,7 +1,8 @@
 // Tracks the open page, the selection, the inspector's tabs and the group that is shown.
 import { hasApplicationList } from "../live/overview";
+import type { Diagram } from "../live/protocol";
 import type { TopicStore } from "../live/store";
-import type { TopicKey } from "../live/topics";
+import { encode, type TopicKey } from "../live/topics";
 import type { PageName, Selection, ViewState } from "../live/view";
 import type { Route } from "./router";
 
@@ -31,6 +32,8 @@ export class GroupSubscription {
   path = "";
   private page: PageName | null = null;
   private readonly unsubscribers = new Map<GroupTopic, () => void>();
+  /** The subscription to the selected member, which the group's diagram may omit. */
+  private member: { id: string; topic: TopicKey<"diagram">; unsubscribe: () => void } | null = null;
 
   constructor(
     private readonly store: TopicStore,
@@ -42,12 +45,30 @@ export class GroupSubscription {
     const { groups = {}, omitted_count = 0 } = this.store.latest("groups") ?? {};
     if (!this.path || groups[this.path]) return false;
     // A group that is missing from a truncated, empty or outdated list may still exist.
-    if (omitted_count > 0 || !Object.keys(groups).length) return false;
+    const isProblem = this.store.latest("health")?.problems?.some(({ subject }) => subject === this.path);
+    if (omitted_count > 0 || !(Object.keys(groups).length || isProblem)) return false;
     return this.store.isFresh("groups") && this.store.latest("status")?.state === "live";
   }
 
   value<Name extends GroupTopic>(name: Name) {
     return this.store.value(this.topicKey(name));
+  }
+
+  /** Returns the diagram of the selected member if `diagram` lacks it, unless that is the open application's. */
+  withMember(diagram: Diagram | null): Diagram | null {
+    const { member } = this;
+    const isDrawn = this.page === "overview" && this.path && Object.keys(diagram?.nodes ?? {}).length > 0;
+    if (!member || isDrawn || diagram?.nodes[member.id]) return diagram;
+    // Only whole diagrams are recorded.
+    return this.store.value(member.topic) ?? (this.store.frozen ? diagram : null);
+  }
+
+  /** Subscribes to the details of a member, or of none if `id` is "". */
+  followMember(id: string): void {
+    if (id === (this.member?.id ?? "")) return;
+    this.member?.unsubscribe();
+    const topic = `diagram?member=${encode(id)}${this.path ? `&group=${encode(this.path)}` : ""}` as const;
+    this.member = id ? { id, topic, unsubscribe: this.store.subscribe(topic, this.onChange) } : null;
   }
 
   switchTo(path: string): void {
@@ -136,13 +157,19 @@ export class Navigation {
     if (this.isApplicationOpen) this.group.switchTo(DEFAULT_GROUP);
     this.setPage(page);
     this.selection = selection;
-    this.tabs = updateTabs(NO_TABS, selection ?? this.tabs.znode);
-    this.onChange();
+    this.setTabs(updateTabs(NO_TABS, selection ?? this.tabs.znode));
   }
 
   select(selection: Selection): void {
     this.selection = selection;
-    this.tabs = updateTabs(this.tabs, selection);
+    this.setTabs(updateTabs(this.tabs, selection));
+  }
+
+  private setTabs(tabs: InspectorTabs): void {
+    this.tabs = tabs;
+    // The lab's own nodes have names instead of session IDs, and are always in the diagram.
+    const id = tabs.diagram?.kind === "node" ? tabs.diagram.id : "";
+    this.group.followMember(id.startsWith("0x") ? id : "");
     this.onChange();
   }
 
@@ -168,6 +195,7 @@ export class Navigation {
       // Empty the inspector to make room for the application.
       this.selection = null;
       this.tabs = NO_TABS;
+      this.group.followMember("");
     }
     this.switchGroup(path);
   }
@@ -208,7 +236,10 @@ export class Navigation {
     const view = this.getView();
     if (this.page !== "overview" || !hasApplicationList(view)) return;
     const isAlreadyInDiagram = view.diagram?.nodes[nodeId];
-    if (isAlreadyInDiagram) return;
+    // A session can be a member of several applications, and a long list omits most of its members.
+    const open = view.groups?.groups[this.group.path];
+    const mayBeListed = open?.unlisted_count || open?.members.some(({ session }) => session === nodeId);
+    if (isAlreadyInDiagram || mayBeListed) return;
     // Outside the lab, a node's ID is its session ID.
     const path = findGroupOfSession(view, nodeId);
     if (path) this.switchGroup(path);

@@ -112,8 +112,8 @@ export function showRouteTime(
   });
 }
 
-/** The query parameters of a group's table. */
-const GROUP_PARAMS = ["table", "filter", "problems", "sort", "page"];
+/** The query parameters of a group's table and member list. */
+const GROUP_PARAMS = ["table", "filter", "problems", "sort", "page", "member", "member-page"];
 
 /**
  * Keeps the URL in sync with the page. The URL holds the route (such as the page, the selection and the displayed time)

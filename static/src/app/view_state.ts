@@ -50,6 +50,7 @@ export function buildViewState(app: AppState, { services, recording, role, label
   const { group, page, selection, eventChainId, presentationMode } = app.navigation;
   const { player, isLive } = app.timeTravel;
   const status = store.value("status");
+  const diagram = group.value("diagram") ?? player.recordedValue<Diagram>("diagram");
   const view: ViewState = {
     // Topics, as of the displayed time.
     store,
@@ -61,7 +62,7 @@ export function buildViewState(app: AppState, { services, recording, role, label
     // `group` is the application that the user has opened. The one that the overview shows by default, such as the main
     // election, is recorded under the plain topic name instead of its path. So if time travel finds nothing for
     // `group`, it shows that recording. In the live view, `recordedValue` returns null.
-    diagram: group.value("diagram") ?? player.recordedValue<Diagram>("diagram"),
+    diagram: status?.lab ? diagram : group.withMember(diagram),
     timeline: group.value("timeline") ?? player.recordedValue<Timeline>("timeline"),
 
     // The demo lab and the classroom.

@@ -20,6 +20,11 @@ export function formatGroupKind(group: Group): string {
   return group.kind === "election" && group.leader_title ? escapeInvisible(group.layout) : GROUP_KINDS[group.kind];
 }
 
+/** Includes the members that a long list omits. */
+export function countMembers({ members, unlisted_count: unlistedCount = 0 }: Group): number {
+  return members.length + unlistedCount;
+}
+
 /** Returns "SolrCloud at /solr", "SolrCloud" if it has no chroot, or only the path of a recipe. */
 export function formatApplication(path: string, product = ""): string {
   // Without a chroot, Solr and Pulsar are listed under one of their znodes.

@@ -74,6 +74,22 @@ export function renderTextRun({ text, isEscaped }: TextRun): TemplateResult | st
   return isEscaped ? html`<span class="escape-sequence">${text}</span>` : text;
 }
 
+/** The bridge's search has the same pattern. */
+const ENCODED_URL = /^\/?[a-z][a-z0-9+.-]{0,30}(?::|%3A)%2F%2F/i;
+
+/** Decodes a znode name that is an encoded URL, as in Dubbo. The result is only for display, and is not escaped. */
+export function decodeUrlName(name: string): string {
+  try {
+    return ENCODED_URL.test(name) ? decodeURIComponent(name) : name;
+  } catch {
+    return name; // It has a stray "%".
+  }
+}
+
+export function decodeUrlPath(path: string): string {
+  return path.split("/").map(decodeUrlName).join("/");
+}
+
 /** Renders a znode name. In a sequential name, leading zeros are dimmed and the number is bold. */
 export function renderZnodeName(name: string, { sequential = true } = {}): TemplateResult {
   const parts = sequential ? parseSequentialName(name) : null;

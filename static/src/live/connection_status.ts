@@ -81,7 +81,8 @@ function checkHeartbeat({ socket, heartbeat, offset, now }: ConnectionInputs): C
 
 /** Returns null if the page is not waiting for topics to be sent. */
 function checkTopics(inputs: ConnectionInputs): ConnectionStatus | null {
-  const { socket, heartbeat, status, isStatusFromThisConnection, hasOutdatedValues, waitingSince, offset, now } = inputs;
+  const { socket, heartbeat, status, isStatusFromThisConnection, hasOutdatedValues, waitingSince, offset, now } =
+    inputs;
   // The wait began when the socket opened or when the bridge's state last changed, whichever was later.
   const since = Math.max(socket.since + offset, heartbeat?.frame.since ?? 0);
   if (!status || !isStatusFromThisConnection)

@@ -5,7 +5,8 @@
 //
 // `node.lab.actions` lists what the lab can do to the process now. For example, "resume" implies that it is paused.
 import { clamp } from "../format/numbers";
-import type { Diagram, Node } from "./protocol";
+import type { Diagram, Member, Node } from "./protocol";
+import { membersTopic } from "./topics";
 import type { ViewState } from "./view";
 
 /** A node counts as having just joined for this long. */
@@ -86,11 +87,20 @@ export function getLeaderQualifier({ connection }: ViewState): string {
   return connection.state === "NO QUORUM" || connection.state === "READ-ONLY" ? "last known " : "";
 }
 
-/** Returns what a node's application says about it, such as "region server". In the lab, that is a worker's address. */
-export function getMemberNote({ groups, status }: ViewState, { group: path = "", name, znode, session }: Node): string {
+/** Returns a group's members. A long list is complete only while a page shows it. */
+export function listOpenMembers({ groups, store }: ViewState, path: string): Member[] {
   const group = groups?.groups[path];
-  const { note = "", label = "" } =
-    group?.members.find((member) => member.path === znode && member.session === session) ?? {};
+  const topic = membersTopic(group);
+  return Object.values((topic && store.value(topic)?.members) ?? group?.members ?? []);
+}
+
+/** Returns what a node's application says about it, such as "region server". In the lab, that is a worker's address. */
+export function getMemberNote(view: ViewState, { group: path = "", name, znode, session }: Node): string {
+  const { groups, status } = view;
+  const group = groups?.groups[path];
+  // A long list has no paths.
+  const isOwn = (member: Member): boolean => member.session === session && (!member.path || member.path === znode);
+  const { note = "", label = "" } = listOpenMembers(view, path).find(isOwn) ?? {};
   if (!status?.lab) return note;
   return group?.kind === "registry" && label !== name ? label.replace(/^https?:\/\//, "") : "";
 }

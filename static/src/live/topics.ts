@@ -1,5 +1,5 @@
 // The keys of topics and the types of their values. The backend's counterpart is zkbridge/protocol/topics.py.
-import type { TopicValues } from "./protocol";
+import type { Group, TopicValues } from "./protocol";
 
 type TopicName = keyof TopicValues;
 
@@ -39,6 +39,12 @@ export function previewsTopic(paths: readonly string[]): TopicKey<"previews"> {
 
 export function znodeTopic(path: string): TopicKey<"znode"> {
   return `znode?path=${encode(path)}`;
+}
+
+/** Returns the key for a group's members, or null if the `groups` topic has all of them. */
+export function membersTopic(group: Group | undefined): TopicKey<"members"> | null {
+  // The recorder encodes the path in the same way.
+  return group?.unlisted_count ? `members?group=${encodeURIComponent(group.path)}` : null;
 }
 
 export function searchTopic(text: string, scope: SearchScope, mode: SearchMode, limit: number): TopicKey<"search"> {

@@ -11,19 +11,13 @@ export interface TimeRange {
 /** What the znode pane should reveal: the changes in a time range, or a search match in the data. */
 export type ZnodeRequest = { path: string } & ({ range: TimeRange } | { match: SearchMatch });
 
-export interface SessionRequest {
-  id: string;
-  /** Whether to show the session's recorded writes instead of its details. */
-  showWrites: boolean;
-}
-
 /**
  * Lets one feature open another feature's view without importing that feature. The destination component may not exist
  * yet, so each request is stored until that component collects it with a `take…Request` method.
  */
 export class NavigationService extends Observable {
   private znodeRequest: ZnodeRequest | null = null;
-  private sessionRequest: SessionRequest | null = null;
+  private sessionRequest: string | null = null;
 
   constructor(private readonly dispatch: (command: Command) => void) {
     super();
@@ -47,8 +41,9 @@ export class NavigationService extends Observable {
     this.notify();
   }
 
-  showSession(request: SessionRequest): void {
-    this.sessionRequest = request;
+  /** Opens a session, whether it is live or has ended. */
+  showSession(id: string): void {
+    this.sessionRequest = id;
     this.dispatch({ type: "navigate", page: "sessions" });
     this.notify();
   }
@@ -60,7 +55,7 @@ export class NavigationService extends Observable {
     return request;
   }
 
-  takeSessionRequest(): SessionRequest | null {
+  takeSessionRequest(): string | null {
     const request = this.sessionRequest;
     this.sessionRequest = null;
     return request;

@@ -34,9 +34,11 @@ function subtreeSummary(size: SubtreeSize, view: ViewState): TemplateResult {
   </div>`;
 }
 
-/** Returns the name of the client that has this session, or "" if that client is not in the diagram. */
+/** Returns the name of the client that has this session, or "" if neither the diagram nor a group lists it. */
 export function findNodeName(view: ViewState, sessionId: string): string {
-  return Object.values(view.diagram?.nodes ?? {}).find((node) => node.session === sessionId)?.name ?? "";
+  const isOwner = ({ session }: { session?: string }): boolean => session === sessionId;
+  const members = Object.values(view.groups?.groups ?? {}).flatMap((group) => (group.kind ? group.members : []));
+  return Object.values(view.diagram?.nodes ?? {}).find(isOwner)?.name ?? members.find(isOwner)?.label ?? "";
 }
 
 function renderOwners({ sessions, ephemerals }: SubtreeSize, view: ViewState): TemplateResult | typeof nothing {

@@ -20,6 +20,7 @@ describe("the open group", () => {
 
   it("falls back to the main group when it is deleted", () => {
     const { app, backend, services } = startApp();
+    backend.sendSnapshot("status", { ...app.view().status!, lab: true }, { seq: 2 });
     backend.sendSnapshot("groups", groupsAt("/election", "/election_herd"));
     app.dispatch({ type: "open-group", path: "/election_herd" });
     expect(backend.topicRequests.at(-1)).toBe("subscribe diagram?group=%2Felection_herd");
@@ -35,6 +36,20 @@ describe("the open group", () => {
     backend.sendSnapshot("diagram", mainGroupDiagram);
     expect(app.view().diagram?.group).toBe("/election");
     expect(location.search).toBe("");
+  });
+
+  it.each([
+    [[{ subject: "/services/shop", incident: "abc" }], "/health?incident=abc"],
+    [[{ subject: "/dubbo", subject_name: "shop", incident: "abc" }], "/health?incident=abc"],
+    [[{ subject: "/other/dubbo", subject_name: "shop", incident: "abc" }], "/activity?path=%2Fservices%2Fshop"],
+  ])("leads to its incident or its events when it is deleted outside the lab", (problems, url) => {
+    const { app, backend } = startApp();
+    backend.sendSnapshot("status", { ...app.view().status!, lab: false }, { seq: 2 });
+    backend.sendSnapshot("groups", groupsAt("/services/cart", "/services/shop"));
+    app.dispatch({ type: "open-group", path: "/services/shop" });
+    backend.sendSnapshot("groups", groupsAt("/services/cart"));
+    backend.sendSnapshot("health", { status: "warning", problems } as never);
+    expect(location.pathname + location.search).toBe(url);
   });
 
   it("is written to the URL and restored from it", () => {

@@ -16,6 +16,7 @@ function startTrackingApp() {
 
 it("reports stale data when heartbeats stop, and live data when they resume", () => {
   const { backend, getReportedView } = startTrackingApp();
+  vi.spyOn(getReportedView().store, "waitingSince", "get").mockReturnValue(Infinity);
   // A heartbeat that arrives before the timeout restarts it.
   vi.advanceTimersByTime(HEARTBEAT_TIMEOUT_MS - 1_000);
   const lastHeartbeatAt = Date.now();
@@ -27,6 +28,16 @@ it("reports stale data when heartbeats stop, and live data when they resume", ()
   expect(getReportedView()).toMatchObject({ connection: { state: "STALE" }, now: lastHeartbeatAt });
   backend.sendHeartbeat();
   expect(getReportedView().connection.state).toBe("LIVE");
+});
+
+it("says that it is catching up once it has waited five seconds for a topic", () => {
+  const { backend, getReportedView } = startTrackingApp();
+  const states = [2_000, 2_000, 1_000].map((ms) => {
+    vi.advanceTimersByTime(ms);
+    backend.sendHeartbeat();
+    return getReportedView().connection.state;
+  });
+  expect(states).toEqual(["LIVE", "LIVE", "CATCHING UP"]);
 });
 
 it("reports a new summary at once on the overview, and within a second on other pages", () => {

@@ -1,6 +1,6 @@
 import { render } from "lit";
 import { expect, test } from "vitest";
-import { escapeInvisible, renderZnodePath, splitEscapedRuns } from "../../src/format/names";
+import { decodeUrlName, escapeInvisible, renderZnodePath, splitEscapedRuns } from "../../src/format/names";
 import { random } from "../features/tree/random";
 
 test.each([
@@ -61,4 +61,12 @@ test("renders a sequential name in parts and escapes HTML", () => {
     "000000000",
     "3",
   ]);
+});
+
+test.each([
+  ["dubbo%3A%2F%2Fh%3A1%2Fa%3Fb%3D%E2%80%AEc", "dubbo://h:1/a?b=\\u202Ec"],
+  ["dubbo%3A%2F%2Fh%", "dubbo%3A%2F%2Fh%"],
+  ["a%20b", "a%20b"],
+])("only a valid encoded URL is decoded: %j", (name, expected) => {
+  expect(escapeInvisible(decodeUrlName(name))).toBe(expected);
 });

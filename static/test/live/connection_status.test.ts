@@ -22,6 +22,7 @@ const healthyInputs = (overrides: Partial<ConnectionInputs> = {}): ConnectionInp
   status: createStatus("live"),
   isStatusFromThisConnection: true,
   hasOutdatedValues: false,
+  waitingSince: Infinity,
   offset: 0, // The bridge's clock minus the browser's.
   now: NOW,
   ...overrides,

@@ -543,6 +543,9 @@ class Declaration(msgspec.Struct, frozen=True, eq=False):
     # Maps a pattern to a function that returns counts for one matching znode. The sums are available as
     # `ZnodeView.totals`. This suits applications with very many znodes, because only changed znodes are recounted.
     counters: Mapping[str, Callable[[ZnodeView], Mapping[Any, int]]] = {}
+    # For members that own many matching znodes. If set, `read` receives only one znode of each session, however many
+    # sessions there are: the first of those whose parent has this name, or else the first of all.
+    preferred_parent: str = ""
     # Whether the members are queued by sequence number: the first one leads, and the rest watch their predecessors.
     is_ordered: bool = False
     # For read-write locks: members whose znode name contains this text are readers. Readers share the lock and wait

@@ -10,6 +10,7 @@ a CPU budget.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Iterable, Mapping, Sequence, Set
 from functools import lru_cache
 
@@ -29,7 +30,7 @@ from zkbridge.features.applications.group_builder import GroupBuilder, mark_defe
 from zkbridge.features.applications.group_reader import GroupReader
 from zkbridge.features.applications.known import WHOLE_TREE, KnownApplications
 from zkbridge.features.applications.matches import MatchIndex
-from zkbridge.features.applications.members import MAX_MEMBERS, HostNames
+from zkbridge.features.applications.members import HostNames
 from zkbridge.features.applications.registry import DECLARATIONS
 from zkbridge.features.applications.required_znodes import RequiredZnodes
 from zkbridge.features.applications.tallies import Tallies
@@ -466,11 +467,14 @@ class ApplicationDetector:
         The disabled instances of a service do not count.
         """
         group = self._groups.get(path)
-        if group is None or len(group.members) >= MAX_MEMBERS:
+        if group is None:
             return self.count_ephemerals(path)
         if group.is_service:
-            return sum(not member.note for member in group.members)
-        return sum(bool(member.session) for member in group.members) if group.is_queue else len(group.members)
+            enabled_count = sum(not member.note for member in group.members)
+            return enabled_count and enabled_count + group.unlisted_count  # The unlisted ones were not read.
+        if group.is_queue:
+            return group.member_count - sum(not member.session for member in group.members)
+        return group.member_count
 
     def main_group(self) -> str:
         """Return the path of the group that the diagram shows by default, or ''. Elections take precedence."""
@@ -481,7 +485,7 @@ class ApplicationDetector:
                 order[group.kind],
                 not group.is_layout_certain,
                 not group.members,
-                -len(group.members),
+                -group.member_count,
                 group.path,
             ),
         )
@@ -591,12 +595,16 @@ class ApplicationDetector:
         self._groups[path] = mark_deferred(group)
 
     def _is_throttled(self, path: str, now: Ms) -> bool:
-        size = max(self._matches.count_znodes(path), self._dependencies.count_listed_children(path))
-        if size < _THROTTLE_THRESHOLD_ZNODES:
-            return False
-        if path in self._evaluated_at and now - self._evaluated_at[path] < size * _THROTTLE_MS_PER_ZNODE:
-            return True
-        self._evaluated_at[path] = now
+        elapsed_ms = now - self._evaluated_at.get(path, -math.inf)
+        # The second count visits each listed znode, which is too slow to repeat while a large registry waits.
+        is_large = False
+        for count in (self._matches.count_znodes, self._dependencies.count_listed_children):
+            if (size := count(path)) >= _THROTTLE_THRESHOLD_ZNODES:
+                if elapsed_ms < size * _THROTTLE_MS_PER_ZNODE:
+                    return True
+                is_large = True
+        if is_large:
+            self._evaluated_at[path] = now
         return False
 
     def _get_owning_declaration(self, path: str) -> Declaration | None:

@@ -9,9 +9,9 @@ from __future__ import annotations
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Set
+from collections.abc import Iterable, Iterator, Mapping, Set
 from functools import lru_cache
-from operator import itemgetter
+from itertools import islice
 from typing import NamedTuple
 from urllib.parse import unquote
 
@@ -30,6 +30,10 @@ _MAX_URL_CHARS = 64_000
 _MAX_PART_CHARS = 400
 _MAX_APPLICATIONS_PER_INTERFACE = 50
 _MAX_KEY_CHARS = 150
+# Any number of interfaces can be mapped to the same instances, and any number of consumers can ask for the same
+# providers. These limits keep the work from growing with the product. Beyond them, a number of providers is too low.
+_MAX_INSTANCES_PER_INTERFACE = 1_000
+_MAX_GROUP_UNIONS_PER_INTERFACE = 20
 
 # A row that depends on the URLs of other interfaces is rebuilt this often.
 _ROW_REFRESH_MS = 10_000
@@ -45,6 +49,7 @@ INTERFACES = Table(
     "Interfaces",
     [
         TableColumn("interface", "Interface", key=True),
+        TableColumn("application", "Application"),
         TableColumn("version", "Version"),
         TableColumn("group", "Group"),
         TableColumn("providers", "Providers", "number"),
@@ -91,6 +96,34 @@ class _Instances(NamedTuple):
     with_url: tuple[str, ...]
     # The address and the application of each of the others.
     without_url: tuple[tuple[str, str], ...]
+
+
+class _Providers:
+    """The providers of one interface that have a URL, by version and group."""
+
+    def __init__(self) -> None:
+        # A URL of each process. A persistent URL counts as a process of its own.
+        self._urls: defaultdict[tuple[str, str], dict[int | str, str]] = defaultdict(dict)
+        self._with_session: set[tuple[str, str]] = set()
+        self._union_count = 0
+
+    def add(self, version: str, group: str, url: str, owner: int) -> None:
+        for key in ((version, group), (_ANY, group), (version, _ANY), (_ANY, _ANY)):
+            self._urls[key][owner or url] = url
+            if owner:
+                self._with_session.add(key)
+
+    def find(self, version: str, groups: str) -> tuple[Mapping[int | str, str], bool]:
+        """Return the processes in any of the comma-separated ``groups``, and whether all of them are persistent."""
+        names = set(groups.split(","))
+        keys = sorted(key for name in ({_ANY} if _ANY in names else names) if (key := (version, name)) in self._urls)
+        if not keys:
+            return {}, False
+        is_static = self._with_session.isdisjoint(keys)
+        if len(keys) == 1 or self._union_count >= _MAX_GROUP_UNIONS_PER_INTERFACE:
+            return max((self._urls[key] for key in keys), key=len), is_static
+        self._union_count += 1
+        return {process: url for key in keys for process, url in self._urls[key].items()}, is_static
 
 
 def _format_key(interface: str, version: str, group: str) -> str:
@@ -198,8 +231,7 @@ def _read_interface(root: ZnodeView, znode: ZnodeView) -> Iterator[_Service | _I
     }
     is_uncertain = applications is None or None in instance_lists.values()
     is_uncertain |= directory.is_unreadable or directory.is_hidden or directory.has_hidden_children
-    # A URL of each process that matches a version and group. A persistent URL counts as a process of its own.
-    providers: defaultdict[tuple[str, str], dict[int | str, str]] = defaultdict(dict)
+    providers = _Providers()
     registered = set()
     with_url = []
     for url in directory.names:
@@ -209,11 +241,10 @@ def _read_interface(root: ZnodeView, znode: ZnodeView) -> Iterator[_Service | _I
         if _get_parameter(url, "enabled") != "false":
             version, group = _get_parameter(url, "version"), _get_parameter(url, "group")
             registered.add((version, group))
-            process = directory[url].owner or url
-            for key in ((version, group), (_ANY, group), (version, _ANY), (_ANY, _ANY)):
-                providers[key][process] = url
+            providers.add(version, group, url, directory[url].owner)
+    is_uncertain |= len(instances) > _MAX_INSTANCES_PER_INTERFACE
     if instances or with_url:
-        yield _Instances(interface, tuple(with_url), tuple(instances.items()))
+        yield _Instances(interface, tuple(with_url), tuple(islice(instances.items(), _MAX_INSTANCES_PER_INTERFACE)))
     consumers_by_key: dict[tuple[str, str], set[int]] = {key: set() for key in registered}
     for consumer in consumers:
         key = _get_parameter(consumer.name, "version"), _get_parameter(consumer.name, "group")
@@ -225,9 +256,7 @@ def _read_interface(root: ZnodeView, znode: ZnodeView) -> Iterator[_Service | _I
         consumers_by_key["", ""] = set()
     was_provided = bool(directory.znode.cversion or directory.child_count or root["mapping"][interface])
     for (version, groups), owners in sorted(consumers_by_key.items()):
-        matching: dict[int | str, str] = {}
-        for group in groups.split(","):
-            matching |= providers.get((version, group), {})
+        matching, is_static = providers.find(version, groups)
         yield _Service(
             interface,
             version,
@@ -236,7 +265,7 @@ def _read_interface(root: ZnodeView, znode: ZnodeView) -> Iterator[_Service | _I
             consumer_count=len(owners),
             application=_get_parameter(next(iter(matching.values()), ""), "application"),
             has_urls=bool(matching),
-            is_static=bool(matching) and all(isinstance(process, str) for process in matching),
+            is_static=is_static,
             is_mapped=is_mapped,
             is_uncertain=is_uncertain,
             was_provided=was_provided,
@@ -261,6 +290,9 @@ def _list_rows(root: ZnodeView, znode: ZnodeView) -> Iterator[Row]:
     if znode["providers"].znode.cversion and any(isinstance(item, _Instances) and item.without_url for item in counted):
         root.has_passed(root.now_ms + _ROW_REFRESH_MS)
     has_seen_instances = _has_seen_instances(root)
+    # Without a provider, only the mapping names an application.
+    interface = unquote(znode.name[:_MAX_PART_CHARS])
+    mapped = ", ".join(_list_applications(root, interface, []) or ())[:_MAX_PART_CHARS] if counted else ""
     for service in _add_instances(root, counted, frozenset()):  # `_read_registry` has recorded who has URLs.
         is_unknown = _is_unknown(service, has_seen_instances)
         state: HealthStatus = "unknown"
@@ -273,9 +305,9 @@ def _list_rows(root: ZnodeView, znode: ZnodeView) -> Iterator[Row]:
         else:
             status = "Never provided" if service.consumer_count else "Not in use"
         counts = (None if is_unknown else service.provider_count, service.consumer_count)
-        yield INTERFACES.make_row(
-            znode.path, state, status, service.interface, service.version or None, service.group or None, *counts
-        )
+        application = service.application or mapped
+        names = (application or None, service.version or None, service.group or None)
+        yield INTERFACES.make_row(znode.path, state, status, service.interface, *names, *counts)
 
 
 def _summarize(services: list[_Service], urls: Iterable[ZnodeView], *, has_seen_instances: bool) -> Interfaces:
@@ -315,18 +347,16 @@ def _summarize(services: list[_Service], urls: Iterable[ZnodeView], *, has_seen_
     )
 
 
-def _name_process(urls: list[ZnodeView]) -> tuple[ZnodeView, str]:
+def _name_process(url: ZnodeView) -> str:
     """Return a name such as 'provider of shop (h1:20880)'. A process that also consumes counts as a provider."""
-    url = next((url for url in urls if "/providers/" in url.path), urls[0])
     application = _get_parameter(url.name, "application")
-    return url, f"{url.parent.name[:-1]}{application and ' of '}{application} ({_get_address(url.name)})"
+    return f"{url.parent.name[:-1]}{application and ' of '}{application} ({_get_address(url.name)})"
 
 
 def _read_registry(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStatus:
-    urls_by_session: defaultdict[int, list[ZnodeView]] = defaultdict(list)
-    for url in matches:
-        urls_by_session[url.owner].append(url)
-    members = sorted(map(_name_process, urls_by_session.values()), key=itemgetter(1))
+    # Providers come first, because a long list is cut.
+    members = [(url, _name_process(url)) for url in matches]
+    members.sort(key=lambda member: (not member[1].startswith("provider"), member[1]))
     with_urls = {address for item in root.totals if isinstance(item, _Instances) for address in item.with_url}
     services = sorted(_add_instances(root, root.totals, with_urls))
     has_seen_instances = _has_seen_instances(root)
@@ -342,7 +372,7 @@ def _read_registry(root: ZnodeView, matches: list[ZnodeView]) -> ApplicationStat
     return ApplicationStatus(
         members,
         message=" ".join(sentences),
-        interfaces=_summarize(services, (url for url, _ in members), has_seen_instances=has_seen_instances),
+        interfaces=_summarize(services, matches, has_seen_instances=has_seen_instances),
         unchecked_keys=unknown,
         needs_all_members=False,
         may_be_empty=True,
@@ -358,6 +388,7 @@ REGISTRY = Declaration(
     counters=dict.fromkeys((".+/providers", ".+/consumers"), _count_services),
     tables=(INTERFACES,),
     rows={".+": _list_rows},
+    preferred_parent="providers",
     must_exist=True,
 )
 INSTANCES = replace(

@@ -251,7 +251,7 @@ class GroupBuilder:
         elif not (members or conditions or skip_reason or status.message):
             summary = "There are no members."
         elif members and declaration.kind != "election" and not status.message and has_all_members:
-            summary = format_count(len(members), "member") + "."
+            summary = format_count(group.member_count, "member") + "."
         subject = capitalize_name(leader.display_name) if leader is not None else ""
         description = _join_sentences(summary, skip_reason or status.message, *transitions)
         group = msgspec.structs.replace(
@@ -463,6 +463,7 @@ def _create_group(
         has_tables=bool(declaration.tables),
         has_member_table=any(table.lists_members for table in declaration.tables),
         write_warnings=list(status.write_warnings),
+        unlisted_count=total - len(members[:MAX_MEMBERS]) if total > MAX_MEMBERS else 0,
     )
 
 

@@ -174,13 +174,17 @@ class GroupReader:
             name=name_of(path),
             message=message,
             description=message,
+            unlisted_count=len(views) - len(members),
         )
 
     def _apply_declaration(
         self, path: str, declaration: Declaration, context: ReadContext, *, is_new: bool
     ) -> Group | None:
         matched = self._matches.get(path).get(declaration, ())
-        matches = [match for match in matched if self._matches.is_member(match)]
+        if declaration.preferred_parent:
+            matches = self._matches.select_one_per_session(matched, declaration.preferred_parent)
+        else:
+            matches = [match for match in matched if self._matches.is_member(match)]
         if declaration.is_ordered and not declaration.is_nested:
             # A persistent znode also occupies a position in the queue.
             pattern = re.compile(declaration.patterns)
@@ -189,8 +193,10 @@ class GroupReader:
         matches.sort(key=_sequence_key if declaration.is_sequential else None)
         if matches and self._is_behind_another_layout(path, declaration, matches[0]):
             return None
-        # Unless the application is nested, every match is a member, so only the first MAX_MEMBERS matches are needed.
-        listed_paths = context.truncate(matches) if declaration.is_nested else matches[:MAX_MEMBERS]
+        if not declaration.is_nested:
+            listed_paths = matches[:MAX_MEMBERS]  # Every match is a member, so the others need only be counted.
+        else:
+            listed_paths = matches if declaration.preferred_parent else context.truncate(matches)
         views = [ZnodeView(context, listed_path) for listed_path in listed_paths]
         root = ZnodeView(
             context, declaration.root_path(path), lambda: self._tallies.compute_sums(path, declaration, context.now_ms)

@@ -469,7 +469,7 @@ class GroupHistory:
             sanitize_name(self._keep_label(leader).display_name),
             since,
             session=leader.session,
-            member_count=len(group.members) + leader.is_visible_only_as_leader,  # Assume one invisible standby.
+            member_count=group.member_count + leader.is_visible_only_as_leader,  # Assume one invisible standby.
             timeline=group.timeline,
         )
 

@@ -9,7 +9,7 @@ of the tree.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Set
+from collections.abc import Iterable, Mapping, Set
 
 from zkbridge.features.applications.declarations import (
     Declaration,
@@ -109,6 +109,18 @@ class MatchIndex:
     def is_member(self, path: str) -> bool:
         """Return whether the znode is an ephemeral or a service."""
         return path in self.ephemerals.get(parent_of(path), ())
+
+    def select_one_per_session(self, paths: Iterable[str], preferred_parent: str) -> list[str]:
+        """Return one member znode of each session. See `Declaration.preferred_parent`."""
+        suffix = f"/{preferred_parent}"
+        selected: dict[int, tuple[bool, str]] = {}
+        for path in paths:
+            parent = parent_of(path)
+            if (owner := self.ephemerals.get(parent, {}).get(path)) is not None:
+                rank = not parent.endswith(suffix), path
+                if owner not in selected or rank < selected[owner]:
+                    selected[owner] = rank
+        return [path for _, path in selected.values()]
 
     def list_groups_of_member(self, path: str) -> list[str]:
         """Return the paths of the groups that may have the znode as a member."""

@@ -1,4 +1,4 @@
-"""Render an event as text. A message states the event's own fact, and never a cause that no server reported."""
+"""Render an event as text. A message states the event's own fact, and never guesses at a cause."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ TEMPLATES: dict[EventKind, str] = {
     "application-leader-lost": "{member} stopped being the {leader} of {application}",
     "shard-leader-elected": "{member} became the leader of {shards} in {application}{detail}",
     "member-joined": "{member} joined {application}",
-    "member-left": "{member} left {application}",
+    "member-left": "{member} left {application}{detail}",
     "session-expired": "Session {session}{of_name} {expired}",
 }
 

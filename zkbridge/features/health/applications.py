@@ -434,7 +434,7 @@ def _build_problems(group: Group, departed: Container[str]) -> Iterator[Problem]
             problem = _add_members(problem, sorted(missing.union(*(finding.subjects for finding in findings))))
         yield replace(
             problem,
-            evidence=f"The application's znodes list {format_count(len(group.members), 'live member')}.",
+            evidence=f"The application's znodes list {format_count(group.member_count, 'live member')}.",
             subject_name=group.name,
             # The default impact describes a failed member. A warning that has its own key has a different cause, so it
             # gets a general text.

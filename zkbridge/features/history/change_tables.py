@@ -88,6 +88,7 @@ SESSION_EVENT_COLUMNS = {
     "name": "VARCHAR",
     "client": "VARCHAR",
     "ended_by": "VARCHAR",
+    "removal": "VARCHAR",
 }
 assert tuple(SESSION_EVENT_COLUMNS) == SessionEvent.__struct_fields__
 

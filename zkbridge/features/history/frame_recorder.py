@@ -13,6 +13,7 @@ import contextlib
 import logging
 import time
 from collections.abc import Callable, Collection, Sequence
+from itertools import product
 from typing import TypeVar
 from urllib.parse import quote
 
@@ -38,6 +39,11 @@ RECORDED_TOPICS = ("status", "ensemble", "servers", "diagram", "groups", "health
 # exceeds this limit, only the main diagram is recorded. The limit must be less than the number of diagrams that
 # `zkbridge.features.overview.slots` caches.
 MAX_EXTRA_GROUPS = 12
+# The number of groups whose long lists of members are recorded.
+MAX_MEMBER_LISTS = 100
+
+# Listing thousands of sessions is expensive, so it gets only this share of the time, down to the interval of metrics.
+SESSIONS_CPU_SHARE = 0.01
 
 SECOND_MS = 1_000
 
@@ -131,6 +137,7 @@ class FrameRecorder:
         # The time up to which topics have been recorded; 0 while the recorder is not running.
         self._recorded_until_ms = 0
         self._segment_start_ms = 0
+        self._sessions_due_ms: Ms = 0
         # Whether the first chunk of the open segment has yet to be written.
         self._is_segment_new = False
         # Whether the open segment follows the previous one without a gap.
@@ -280,23 +287,29 @@ class FrameRecorder:
             revision = self._values.revision(topic)
             if self._revisions.get(topic.key) == revision:
                 continue
+            is_paced = topic.key == SESSIONS_FIRST_PAGE
+            if is_paced and 0 < self._sessions_due_ms - self._clock() <= METRICS_INTERVAL_MS:
+                continue
             cpu_start = time.thread_time()
             now = self._clock()
             self._record_value(topic, self._values.latest(topic, now), now)
-            await pause_after_work(time.thread_time() - cpu_start)
+            cpu_seconds = time.thread_time() - cpu_start
+            if is_paced and cpu_seconds > SESSIONS_CPU_SHARE:
+                self._sessions_due_ms = now + min(SECOND_MS * cpu_seconds / SESSIONS_CPU_SHARE, METRICS_INTERVAL_MS)
+            await pause_after_work(cpu_seconds)
 
     def _update_group_topics(self) -> None:
         """Update the set of recorded topics to match the current groups. The main group is in `fixed_keys`."""
         if "groups" not in self._latest or "diagram" not in self._latest:
             return
-        extra_groups = self._latest["groups"]["groups"].keys() - {self._latest["diagram"].get("group")}
+        groups = self._latest["groups"]["groups"]
+        extra_groups = groups.keys() - {self._latest["diagram"].get("group")}
         if len(extra_groups) > MAX_EXTRA_GROUPS:
             extra_groups = set()
+        long_lists = [path for path, group in groups.items() if group.get("unlisted_count")][:MAX_MEMBER_LISTS]
+        selected = [*product(self.per_group_topics, extra_groups), *product(["members"], long_lists)]
         # Topic keys must match what encodeURIComponent produces in the browser.
-        keys = {
-            *self.fixed_keys,
-            *(f"{name}?group=" + quote(path, safe="!*'()") for name in self.per_group_topics for path in extra_groups),
-        }
+        keys = {*self.fixed_keys, *(f"{name}?group=" + quote(path, safe="!*'()") for name, path in selected)}
         # Leave out the keys that are too long, because browsers cannot subscribe to those topics either.
         keys = {key for key in keys if len(key) <= MAX_TOPIC_KEY_LENGTH}
         if keys != self._topics.keys():

@@ -153,6 +153,7 @@ class HistoryCommands:
             include_gaps=request.gaps,
             include_ephemerals=request.ephemerals,
             session=parse_session_id(request.session) if request.session else 0,
+            include_owners=request.owners,
             include_data=request.data,
             include_archive=request.include_archive,
         )
@@ -174,6 +175,9 @@ class HistoryCommands:
             client = result.clients.get(row.session, "")
             is_archived = 0 < row.zxid <= result.horizon_zxid
             is_own = row.session in result.own_sessions
+            if (row.zxid, row.number) in result.owners:
+                owner, cause = result.owners[row.zxid, row.number]
+                change = msgspec.structs.replace(change, owner=format_hex(owner), removal_cause=cause)
             changes.append(msgspec.structs.replace(change, client=client, is_archived=is_archived, via_zooscope=is_own))
         return History(
             changes[-request.limit :] if request.latest else changes[: request.limit],

@@ -5,8 +5,12 @@ The diagram combines the group's znodes with what the servers and the tracing pr
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Collection
+from itertools import accumulate, chain
 from typing import Literal
+
+from msgspec.structs import replace
 
 from zkbridge.features.applications.detector import is_succession_order
 from zkbridge.features.applications.feature import ApplicationsFeature
@@ -19,7 +23,7 @@ from zkbridge.model.observations import ListedWatches, format_hex, parse_hex
 from zkbridge.model.seen_clients import ClientTrace
 from zkbridge.model.znode import name_of
 from zkbridge.protocol.base import Hex, Ms, Path
-from zkbridge.protocol.groups import Diagram, Node, NodeState
+from zkbridge.protocol.groups import MAX_SHORT_LIST_MEMBERS, Diagram, Group, Node, NodeState
 from zkbridge.protocol.sessions import SessionEndCause
 
 # A server's watch list is ignored after this long, because clients may have changed their watches since.
@@ -33,6 +37,9 @@ SESSION_END_LABELS: dict[SessionEndCause, str] = {
 }
 
 _MAX_WATCHES_PER_NODE = 8
+# The total length of the listed paths of one node. A Dubbo process owns dozens of long URLs.
+_MAX_EPHEMERAL_CHARS = 2_000
+_MAX_SELECTED_EPHEMERAL_CHARS = 100_000
 
 # A session counts as unresponsive after this fraction of its timeout without a heartbeat. An idle client pings after
 # a third of its timeout, and abandons a silent connection after two thirds.
@@ -65,11 +72,36 @@ class DiagramRenderer:
     def on_listed_watches(self, listed_watches: ListedWatches) -> None:
         self.listed_watches = listed_watches
 
+    def summarize(self, path: Path, now: Ms) -> Diagram:
+        """Like `value`, but without the nodes of a group that is listed instead of drawn."""
+        group = self._detector.get(path or self.default_group)
+        if group is not None and (group.kind == "registry" or group.member_count > MAX_SHORT_LIST_MEMBERS):
+            return Diagram({}, group=group.path, default_group=self.default_group)
+        return self.value(path, now)
+
+    def select_member(self, path: Path, member_id: str, now: Ms) -> Diagram:
+        """Return what the pane of one member needs. If the group at ``path`` lacks it, look in the other groups."""
+        tracked = [self._slots.get(path, now)] if path else []
+        tracked += self._slots
+        former = (group_slots.path for group_slots in tracked if group_slots.find(member_id))
+        current = (group.path for group in self._detector.groups() if _has_session(group, member_id))
+        found = next(chain(former, current), None)
+        return Diagram({}) if found is None else self._build(self._slots.get(found, now), now, member_id)
+
     def value(self, path: Path, now: Ms) -> Diagram:
         """Return the diagram of the group at ``path``, or of `default_group` if ``path`` is ''."""
-        group_slots = self._slots.get(path or self.default_group, now)
+        return self._build(self._slots.get(path or self.default_group, now), now)
+
+    def _build(self, group_slots: GroupSlots, now: Ms, selected_id: str = "") -> Diagram:
         group = self._detector.get(group_slots.path)
         watches = self._find_watch_targets(group_slots, now)
+        members = self._list_members(group_slots)
+        shown_ids = {member_id for member_id, _ in members}
+        if selected_id := selected_id and group_slots.find(selected_id):
+            present_ids = [member_id for member_id, slot in members if slot.is_present or member_id == selected_id]
+            predecessor_id = present_ids[max(0, present_ids.index(selected_id) - 1)]
+            leader_id = group.leader_session if group else ""
+            shown_ids = {selected_id, predecessor_id, leader_id, *watches.get(selected_id, ())}
         is_ordered = group is not None and group.is_queue and is_succession_order(group.members, group.leader)
         queue = [member.path for member in group.members] if group is not None and is_ordered else []
         nodes = {
@@ -82,8 +114,12 @@ class DiagramRenderer:
                 watches=watches.get(member_id, []),
                 now=now,
             )
-            for i, (member_id, slot) in enumerate(self._list_members(group_slots))
+            for i, (member_id, slot) in enumerate(members)
+            if member_id in shown_ids
         }
+        for member_id, node in nodes.items():
+            max_chars = _MAX_SELECTED_EPHEMERAL_CHARS if member_id == selected_id else _MAX_EPHEMERAL_CHARS
+            nodes[member_id] = _cut_ephemerals(node, max_chars)
         timeout_ms = max((node.timeout_ms for node in nodes.values() if node.state != "dead"), default=0)
         successor_path = group.successor if group else ""
         successors = (member_id for member_id, slot in group_slots.slots.items() if slot.path == successor_path)
@@ -236,3 +272,14 @@ class DiagramRenderer:
                 for session in self.listed_watches.watchers(path):
                     watched.setdefault(format_hex(session), []).append(path)
         return watched
+
+
+def _has_session(group: Group, session: Hex) -> bool:
+    return any(member.session == session for member in group.members)
+
+
+def _cut_ephemerals(node: Node, max_chars: int) -> Node:
+    count = bisect_right(list(accumulate(map(len, node.ephemerals))), max_chars) or 1
+    if count >= len(node.ephemerals):
+        return node
+    return replace(node, ephemerals=node.ephemerals[:count], unlisted_ephemeral_count=len(node.ephemerals) - count)

@@ -12,6 +12,8 @@ from zkbridge.features.sessions.feature import SessionsFeature
 from zkbridge.features.tracing.feature import TracingFeature
 from zkbridge.model.clock_steps import shift_fields
 from zkbridge.protocol.base import Ms
+from zkbridge.protocol.groups import Diagram
+from zkbridge.protocol.topics import Topic
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.signals import Signal
 
@@ -49,7 +51,7 @@ class OverviewFeature:
         GroupsTopic(context, applications, sessions.ended, ensemble.data_loss, health)
         context.topics.register(
             "diagram",
-            lambda topic, now_ms: self._diagram.value(topic.parameters.get("group", ""), now_ms),
+            self._build_diagram,
             depends_on=[
                 inputs.changes,
                 inputs.watches,
@@ -60,6 +62,12 @@ class OverviewFeature:
                 self.diagram_aged,
             ],
         )
+
+    def _build_diagram(self, topic: Topic, now_ms: Ms) -> Diagram:
+        path = topic.parameters.get("group", "")
+        if member_id := topic.parameters.get("member"):
+            return self._diagram.select_member(path, member_id, now_ms)
+        return self._diagram.summarize(path, now_ms)
 
     def _on_tick(self, now_ms: Ms) -> None:
         removed_count = sum(group_slots.remove_tombstones(now_ms) for group_slots in self.slots)

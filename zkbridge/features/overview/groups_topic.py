@@ -1,4 +1,4 @@
-"""The ``groups`` topic, which lists the detected elections, locks and other applications."""
+"""The ``groups`` topic, which lists the detected applications, and ``members``, which has their long lists."""
 
 from __future__ import annotations
 
@@ -9,13 +9,23 @@ from typing import NamedTuple, get_args
 import msgspec
 from msgspec.structs import replace
 
-from zkbridge.features.applications.feature import ApplicationsFeature
+from zkbridge.common.abbreviation import abbreviate_branch, abbreviate_key, format_hash
+from zkbridge.features.applications.feature import ApplicationsFeature, GroupChanges
 from zkbridge.features.ensemble.data_loss import DataLossTracker
 from zkbridge.features.health.applications import APPLICATION
 from zkbridge.features.health.feature import HealthFeature
 from zkbridge.features.sessions.ended import EndedSessionLog
 from zkbridge.protocol.base import Ms, Path
-from zkbridge.protocol.groups import ApplicationState, FailoverTiming, Group, Groups, Leadership
+from zkbridge.protocol.groups import (
+    MAX_SHORT_LIST_MEMBERS,
+    ApplicationState,
+    FailoverTiming,
+    Group,
+    Groups,
+    Leadership,
+    Member,
+    Members,
+)
 from zkbridge.protocol.problems import Problem
 from zkbridge.protocol.topics import Topic
 from zkbridge.runtime.context import Context
@@ -77,6 +87,26 @@ class GroupsTopic:
                 self._monitor.absences_changed,
             ],
         )
+        # By group, the count of `groups_changed` at its last change.
+        self._versions: dict[Path, int] = {}
+        applications.groups_changed.connect(self._on_groups)
+        context.topics.register("members", self._build_members, version=self._get_members_version)
+
+    def _on_groups(self, changes: GroupChanges, now_ms: Ms) -> None:
+        for path, (_, group) in changes.items():
+            if group is None:
+                self._versions.pop(path, None)
+            else:
+                self._versions[path] = self._applications.groups_changed.count
+
+    def _get_members_version(self, topic: Topic) -> int:
+        return self._versions.get(topic.parameters.get("group", ""), self._applications.groups_changed.count)
+
+    def _build_members(self, topic: Topic, now_ms: Ms) -> Members:
+        group = self._applications.detector.get(topic.parameters.get("group", ""))
+        if group is None:
+            return Members({})
+        return Members({format_hash(member.path)[1:]: _compact(member, group) for member in group.members})
 
     def _on_problems(self, problems: Sequence[Problem], now_ms: Ms) -> None:
         paths = (
@@ -98,8 +128,9 @@ class GroupsTopic:
 
     def _build(self, topic: Topic, now_ms: Ms) -> Groups:
         detected = self._applications.detector.value().groups
+        history = self._applications.history
         groups = {
-            path: self._add_doubt(self._monitor.add_absences(self._applications.history.add_problems(group, now_ms)))
+            path: self._add_doubt(self._monitor.add_absences(history.add_problems(_shorten(group), now_ms)))
             for path, group in detected.items()
         }
         histories = {
@@ -139,6 +170,26 @@ class GroupsTopic:
             detection_ms=round(ended_at - stopped_at, 1) if stopped_at and stopped_at < ended_at else None,
             session_timeout_ms=ended.timeout_ms if is_bounded else None,
         )
+
+
+def _shorten(group: Group) -> Group:
+    """Cut a long list of members, because every page receives this topic."""
+    if len(group.members) <= MAX_SHORT_LIST_MEMBERS:
+        return group
+    members = [
+        _compact(member, group) if group.kind == "registry" else member
+        for index, member in enumerate(group.members)
+        if index < MAX_SHORT_LIST_MEMBERS or member.path in (group.leader, group.successor)
+    ]
+    return replace(group, members=members, unlisted_count=group.member_count - len(members))
+
+
+def _compact(member: Member, group: Group) -> Member:
+    if member.path in (group.leader, group.successor):
+        path = member.path
+    else:
+        path = "" if member.session else abbreviate_branch(member.path)
+    return replace(member, path=path, label=member.label or abbreviate_key(member.display_name))
 
 
 def truncate_groups(groups: Mapping[Path, Group], leader_history: Mapping[Path, list[Leadership]]) -> Groups:

@@ -80,6 +80,12 @@ class GroupSlots:
         """
         return sorted(self.slots.items(), key=lambda item: item[1].rank)
 
+    def find(self, member_id: str) -> str:
+        """Return the current ID of a member, which may have rejoined with a new session, or '' if it has no slot."""
+        if member_id in self.slots:
+            return member_id
+        return next((key for key, slot in self.slots.items() if slot.previous_id == member_id), "")
+
     def get_or_create(self, member_id: str) -> Slot:
         return self.slots.setdefault(member_id, Slot())
 
@@ -109,7 +115,8 @@ class GroupSlots:
         for member_id, slot in list(self.slots.items()):
             if slot.member is None or not slot.is_present or member_id in present:
                 continue
-            if slot.is_persistent or slot.member.is_visible_only_as_leader:
+            may_be_unlisted = group is not None and group.unlisted_count
+            if slot.is_persistent or slot.member.is_visible_only_as_leader or may_be_unlisted:
                 self.dismiss(member_id)
             else:
                 slot.departed_at = now

@@ -73,7 +73,8 @@ class EndedSessionLog:
         matching = [
             ended
             for ended in self._list_all()
-            if (query.since is None or ended.at >= query.since)
+            if query.session in ("", ended.id)
+            and (query.since is None or ended.at >= query.since)
             and (query.until is None or (ended.earliest or ended.at) <= query.until)
         ]
         matching.sort(key=lambda ended: ended.at, reverse=True)

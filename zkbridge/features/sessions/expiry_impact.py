@@ -49,6 +49,7 @@ def group_impacts(
 def _group_impact(hex_id: str, group: Group, session_name_of: Callable[[int], str]) -> GroupImpact:
     removed = [member.path for member in group.members if member.session == hex_id]
     remaining = [member for member in group.members if member.session != hex_id]
+    remaining_count = group.member_count - len(removed)
     is_leader = group.leader_session == hex_id
     is_ordered = _is_led_by_sequence_order(group)
     successor = next(iter(remaining), None) if is_leader and is_ordered else None
@@ -63,7 +64,7 @@ def _group_impact(hex_id: str, group: Group, session_name_of: Callable[[int], st
         description = _describe_role_impact(
             group,
             is_leader,
-            len(remaining),
+            remaining_count,
             session_label=_session_label(hex_id, session_name_of),
             leader_label=_session_label(group.leader_session, session_name_of),
             successor_label=_session_label(successor.session, session_name_of) if successor is not None else "",
@@ -72,7 +73,7 @@ def _group_impact(hex_id: str, group: Group, session_name_of: Callable[[int], st
         description = _describe_recipe_impact(
             group=group,
             removed_count=len(removed),
-            remaining_count=len(remaining),
+            remaining_count=remaining_count,
             is_leader=is_leader,
             successor=successor,
             successor_name=successor_name,
@@ -82,7 +83,7 @@ def _group_impact(hex_id: str, group: Group, session_name_of: Callable[[int], st
         group=group.path,
         kind=group.kind,
         members=removed[:MAX_LISTED_MEMBERS],
-        remaining_count=len(remaining),
+        remaining_count=remaining_count,
         is_leader=is_leader,
         successor=successor_path,
         successor_name=successor_name,

@@ -12,6 +12,7 @@ from zkbridge.features.events.log import EventLog
 from zkbridge.features.sessions.commands import SessionExpiryCommands
 from zkbridge.features.sessions.ended import EndedSessionLog
 from zkbridge.features.sessions.registry import SessionRegistry
+from zkbridge.features.sessions.removals import RemovalTracker
 from zkbridge.features.sessions.topics import SessionTopics
 from zkbridge.features.sessions.watches_query import WatchCommands
 from zkbridge.features.znodes.on_demand.reader import Reader
@@ -45,6 +46,8 @@ class SessionsFeature:
         self._applications = applications
         self.ended = EndedSessionLog(events)
         self.registry = SessionRegistry(ensemble.state, applications.names, self.ended)
+        self.removals = RemovalTracker(context, events)
+        self.registry.end_observed.connect(self.removals.on_session_end)
         self.topics = SessionTopics(
             tree=context.tree,
             registry=self.registry,

@@ -106,6 +106,12 @@ class TrackedSession(msgspec.Struct):
         return age_ms > min(max(_MIN_OLD_LIST_AGE_MS, heartbeat_ms), MAX_CURRENT_LIST_AGE_MS)
 
 
+class SessionEnd(msgspec.Struct, frozen=True):
+    session: EndedSession
+    alive_at: Ms  # When it was last known to exist.
+    zxid: int = 0  # Its closeSession transaction, if the transaction stream has reported it.
+
+
 class _ReportedConnection(msgspec.Struct, frozen=True):
     """A connection that a server listed at time ``at``."""
 
@@ -129,6 +135,7 @@ class SessionRegistry:
         missing: Why the connections or the expiry times are unavailable, or '' if both are available.
         has_responded: Whether any server has responded yet.
         expired: Sent when the leader reports that it has expired a session.
+        end_observed: Sent for each report of a session's end.
     """
 
     def __init__(self, ensemble: EnsembleState, names: ClientNames, ended: EndedSessionLog) -> None:
@@ -137,6 +144,7 @@ class SessionRegistry:
         self.applications: dict[int, Path] = {}
         self.ended = ended
         self.expired: Signal[[EndedSession]] = Signal()
+        self.end_observed: Signal[[SessionEnd]] = Signal()
         self.lists_connections = True
         self.lists_expiries = False
         self.missing = ""
@@ -178,6 +186,7 @@ class SessionRegistry:
         ended = replace(ended, at=at, earliest=None, cause="ended", user=user, estimated=False, evidence=evidence)
         self.ended.add(ended)
         self.expired.send(ended)
+        self.end_observed.send(SessionEnd(ended, at))
 
     def get_expiry_requester(self, session: int) -> str:
         """Return the user who asked Zooscope to expire the session, or ''."""
@@ -459,6 +468,7 @@ class SessionRegistry:
             is_estimate = cause in ("closed", "expired")
             ended = replace(ended, cause=cause, estimated=is_estimate, evidence=f"{evidence} {_NEEDS_STREAM}")
         self.ended.add(ended)
+        self.end_observed.send(SessionEnd(ended, tracked.confirmed_at))
 
     def _handle_closure(self, transaction: Transaction, now: Ms) -> None:
         """Record a closeSession transaction. It can arrive before or after polling has shown the session's end."""
@@ -484,6 +494,7 @@ class SessionRegistry:
             timeout_ms=current.timeout_ms or timeout_ms,
         )
         self.ended.add(ended)
+        self.end_observed.send(SessionEnd(ended, transaction.at, transaction.zxid))
         if transaction.is_expiry:
             self.expired.send(ended)
 

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import hashlib
+import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import islice
 from typing import Any, Literal
@@ -52,6 +53,9 @@ MAX_PREVIEW_IMPACTS = 50
 MAX_FINGERPRINT_EPHEMERALS = 5_000
 
 GROUP_COUNT_WARNING_THRESHOLD = 3
+
+_MAX_SORTED_DIGITS = 18
+_NUMBER = re.compile("[0-9]+")
 
 ORDERS = ("name", "server", "client", "requests", "watches", "ephemeral_count", "expires", "timeout", "newest", "id")
 FILTERS = ("all", "unconnected", "owning", "members")
@@ -418,19 +422,9 @@ _SORT_KEYS: dict[str, Callable[[SessionRow], Any]] = {
 }
 
 
-def _natural_sort_key(text: str) -> list[tuple[int, int, str]]:
-    """Return a key that sorts 'node-9' before 'node-10'."""
-    key: list[tuple[int, int, str]] = []
-    digits = ""
-    for character in text.lower() + "\0":  # The terminator ends a trailing run of digits.
-        if character.isascii() and character.isdigit():
-            digits += character
-            continue
-        if digits:
-            key.append((0, int(digits[:18]), ""))  # Truncated, because int() is slow on very long numbers.
-            digits = ""
-        key.append((1, 0, character))
-    return key
+def _natural_sort_key(text: str) -> str:
+    """Return a key that sorts 'node-9' before 'node-10', and numbers before other characters."""
+    return _NUMBER.sub(lambda number: "\1" + number[0].zfill(_MAX_SORTED_DIGITS), text.lower())
 
 
 def _expiry_warnings(ephemeral_count: int, group_count: int, row: SessionRow, is_partial_view: bool) -> list[str]:

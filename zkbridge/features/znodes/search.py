@@ -11,6 +11,7 @@ from bisect import bisect_right
 from collections.abc import Callable, Iterator, Sequence
 from itertools import accumulate, chain, count, repeat
 from typing import Literal
+from urllib.parse import unquote_to_bytes
 
 import msgspec
 
@@ -32,6 +33,11 @@ MAX_QUERY_WORDS = 10  # Each word costs a pattern. A longer text is searched for
 # Matches a quoted literal (\Q…\E), an escape, a character class, a group's opening with its flags, or any character.
 _REGEX_TOKEN = re.compile(r"\\Q.*?(?:\\E|$)|\\.|\[\^?\]?(?:\\.|\[:\w*:\]|[^\]\\])*\]|\(\?[a-zA-Z-]*|.", re.DOTALL)
 _LINE_ANCHORS = {"\\A": "^", "\\z": "$"}
+
+# The name of a znode such as Dubbo's. The front end's counterpart is `decodeUrlName`.
+_ENCODED_URL = re.compile(rb"/[a-z][a-z0-9+.-]{0,30}(?::|%3A)%2F%2F[^/]*", re.IGNORECASE)
+# Replacing these first makes decoding several times faster.
+_COMMON_ESCAPES = [(b"%%%02X" % character, bytes([character])) for character in b":/?=&,"]
 
 
 class Query:
@@ -226,12 +232,34 @@ def search_paths(query: Query, tree: TreeReader, paths: Sequence[str]) -> Iterat
 
 
 def match_paths(query: Query, lines: bytes) -> Iterator[Match]:
+    """Match each path. One that has an encoded URL also matches as it is shown, and has an excerpt."""
+    urls = [line for line in lines.split(b"\n") if _ENCODED_URL.search(line)] if b"%2" in lines else []
+    decoded_matches = match_data(query, [*map(_decode_path, urls)])
+    excerpts = {urls[index]: (start, end, text) for index, start, end, text in decoded_matches}
+    for line, (start, end, text) in excerpts.items():
+        yield Match(line.decode(errors="surrogatepass"), start, end, text)
     for line, _, start, end in _matches(query, lines):
+        if line in excerpts:
+            continue
+        if urls and _ENCODED_URL.search(line):
+            yield Match(line.decode(errors="surrogatepass"), *_excerpt(line, start, end))
+            continue
         path = line.decode(errors="surrogatepass")
         # Convert the offsets from bytes to characters.
         start_index = len(line[:start].decode(errors="surrogatepass"))
         length = len(line[start:end].decode(errors="surrogatepass"))
         yield Match(path, start_index, start_index + length)
+
+
+def _decode_path(path: bytes) -> bytes:
+    return _ENCODED_URL.sub(_decode_name, path)
+
+
+def _decode_name(match: re.Match[bytes]) -> bytes:
+    name = match[0]
+    for escape, character in _COMMON_ESCAPES:
+        name = name.replace(escape, character)
+    return unquote_to_bytes(name).replace(b"\n", b" ")
 
 
 def match_data(query: Query, data: Sequence[bytes]) -> Iterator[tuple[int, int, int, str]]:

@@ -145,7 +145,7 @@ def _summarize_group(group: Group) -> str:
         subject = sanitize_name(group.layout)
         singular = "member"
         plural = "members"
-    members = format_count(len(group.members), singular, plural) if group.members else f"no {plural} now"
+    members = format_count(group.member_count, singular, plural) if group.members else f"no {plural} now"
     return f"{subject} with {members}. {group.evidence}"
 
 

@@ -26,6 +26,10 @@ export function getApplicationState(group: HasState): ApplicationState {
   return group.state === "healthy" ? "detected" : (group.state ?? "unknown");
 }
 
+export function canHaveLeader({ kind, leader }: Group): boolean {
+  return Boolean(leader) || kind === "election" || kind === "lock";
+}
+
 export function needsAttention(group: Group): boolean {
   return group.state === "warning" || group.state === "critical";
 }
@@ -95,8 +99,14 @@ export function renderState(view: ViewState, group: Group): TemplateResult {
   </span>`;
 }
 
-function joinProblems({ problems = [] }: Group): string {
-  return problems.map(({ message }) => message).join(" ");
+/** The backend lists at most this many problems of an application. */
+const MAX_LISTED_PROBLEMS = 20;
+
+/** Returns the most severe problem, and counts the others. */
+function summarizeProblems({ problems: [first, ...others] = [] }: Group): string {
+  if (!first || !others.length) return first?.message ?? "";
+  const atLeast = others.length + 1 >= MAX_LISTED_PROBLEMS ? "at least " : "";
+  return `${first.message.replace(/\.$/, "")}; and ${atLeast}${pluralize(others.length, "more problem")}.`;
 }
 
 /** The backend's messages are in the present tense, but ZooKeeper cannot confirm them without a quorum. */
@@ -104,15 +114,20 @@ function getStalePrefix(view: ViewState): string {
   return getLeaderQualifier(view) ? "Last known: " : "";
 }
 
+/** Removes "2 members." from the status, for a place that shows the number anyway. */
+export function omitMemberCount(group: Group): Group {
+  return { ...group, description: (group.description ?? "").replace(/^[\d,]+ members?\.\s*/, "") };
+}
+
 /** Renders only the problems if the application is degraded, and the whole status message otherwise. */
 export function renderProblemsOrStatus(view: ViewState, group: Group): TemplateResult {
-  if (group.state !== "warning" || !group.problems?.length) return renderStatusMessage(view, group);
-  return html`${getStalePrefix(view)}<b>${renderTruncatedSentence(joinProblems(group))}</b>`;
+  if (group.state !== "warning" || !group.problems?.length) return renderStatusMessage(view, omitMemberCount(group));
+  return html`${getStalePrefix(view)}<b>${renderTruncatedSentence(summarizeProblems(group))}</b>`;
 }
 
 /** Renders the backend's description of the application, with the leader and the problems in bold. */
 export function renderStatusMessage(view: ViewState, group: Group): TemplateResult {
-  const problems = joinProblems(group);
+  const problems = summarizeProblems(group);
   const description = renderTruncatedSentence(group.description ?? "");
   // `message_subject` is the leader's name, which begins the sentence: "pg3" is followed by "is the primary."
   const summaryHtml = group.message_subject

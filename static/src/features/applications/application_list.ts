@@ -11,7 +11,7 @@ import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
 import { icon } from "../../ui/icons";
 import { QueryParam } from "../../ui/query_param";
-import { formatApplicationSummary, getApplicationName } from "./application";
+import { canHaveLeader, formatApplicationSummary, getApplicationName } from "./application";
 import { type ApplicationRow, buildRows, getLeaderHeading, RowOrder, RowRenderer } from "./application_rows";
 import { getLeaderBarHours } from "./leader_history";
 import "../../ui/styles/status_page.css";
@@ -86,11 +86,13 @@ export class ApplicationList extends AppComponent {
     const { view, groups } = this;
     const leaderBarHours = getLeaderBarHours(view.groups?.leader_history ?? {}, view.now);
     if (!groups.length || isOnDemand(view)) return this.renderEmptyState();
+    const hasLeaders = this.rows.some((row) => row.type === "application" && canHaveLeader(row.group));
     const leaderBarTitle = html`<span class="leader-bar-title">Leadership, last ${leaderBarHours} h</span>`;
     return html`<section
       class="applications ${this.rows.length > MAX_TALL_ROWS ? "is-compact" : ""}"
       aria-label="Applications"
       data-leader-history=${this.hasLeaderHistory}
+      data-leaders=${hasLeaders}
     >
       <header class="status-header">
         <h2>Applications</h2>
@@ -98,8 +100,8 @@ export class ApplicationList extends AppComponent {
         ${groups.length > SHORT_LIST_LENGTH || this.filter.value ? this.renderFilter() : nothing}
       </header>
       <div class="application-columns" aria-hidden="true">
-        <span>Status</span><span>Name</span><span>${getLeaderHeading(view)}</span><span>Members</span
-        ><span>Details</span>
+        <span>Status</span><span>Name</span><span class="application-leader">${getLeaderHeading(view)}</span
+        ><span>Members</span><span>Details</span>
         ${this.hasLeaderHistory ? leaderBarTitle : nothing}
       </div>
       <ul
@@ -169,7 +171,7 @@ export class ApplicationList extends AppComponent {
     // Hidden rows exceed this component's limit. Omitted applications were never sent by the backend.
     const hiddenCount = this.rows.length - MAX_RENDERED_ROWS;
     const omittedCount = this.view.groups?.omitted_count;
-    if (hiddenCount > 0) notes.push(`${formatCount(hiddenCount)} more are not shown. Use the filter to find them.`);
+    if (hiddenCount > 0) notes.push(`Use the filter to find ${formatCount(hiddenCount)} more.`);
     if (omittedCount) {
       notes.push(
         `${formatCount(omittedCount)} more are omitted because the list is too large. ` +

@@ -5,6 +5,7 @@ import { keyed } from "lit/directives/keyed.js";
 import { live } from "lit/directives/live.js";
 import type { ApplicationTable, TableSummary } from "../../api/endpoints";
 import { clusterUrl } from "../../api/urls";
+import { countMembers } from "../../format/groups";
 import { escapeInvisible } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
 import { formatTimeOfDay } from "../../format/times";
@@ -18,8 +19,17 @@ import { errorNote } from "../../ui/form";
 import { icon } from "../../ui/icons";
 import { onPlainClick } from "../../ui/links";
 import { renderAlertButton, suggestServiceRule } from "../health";
-import { formatLayout, getApplicationName, renderStateIcon, renderStatusMessage } from "./application";
-import { listDrawnMembers, renderApplicationEvents } from "./application_pane";
+import {
+  canHaveLeader,
+  formatLayout,
+  getApplicationName,
+  omitMemberCount,
+  renderStateIcon,
+  renderStatusMessage,
+} from "./application";
+import { renderApplicationEvents } from "./application_pane";
+import { listDrawnMembers } from "./member_list";
+import { renderPagination } from "./pagination";
 import { renderRowTable, STATUS_COLUMN } from "./row_table";
 import {
   DEFAULT_SORT,
@@ -175,22 +185,10 @@ export class ApplicationTables extends AppComponent {
   private renderPagination({ response: { matching, rows }, query: { offset } }: TableResult): unknown {
     if (!rows.length || !this.showsControls) return nothing;
     if (matching <= ROWS_PER_PAGE) return html`<p class="table-note" role="status">${pluralize(matching, "row")}</p>`;
-    const end = offset + rows.length;
-    const pageNumber = offset / ROWS_PER_PAGE + 1;
-    // The buttons use `aria-disabled`, because a button that became `disabled` would lose the keyboard focus.
-    const renderButton = (label: unknown, targetPageNumber: number, isEnabled: boolean) => {
-      const move = (): void => {
-        if (!isEnabled) return;
-        this.params.goToPage(targetPageNumber);
-        this.querySelector(".table-toolbar")?.scrollIntoView({ block: "nearest" });
-      };
-      return html`<button class="btn-quiet" aria-disabled=${!isEnabled} @click=${move}>${label}</button>`;
-    };
-    return html`<nav class="table-pagination" aria-label="Pagination">
-      ${renderButton(html`${icon("i-left")}Previous`, pageNumber - 1, offset > 0)}
-      <span role="status">${formatCount(offset + 1)}–${formatCount(end)} of ${formatCount(matching)}</span>
-      ${renderButton(html`Next${icon("i-right")}`, pageNumber + 1, end < matching)}
-    </nav>`;
+    return renderPagination(offset / ROWS_PER_PAGE + 1, ROWS_PER_PAGE, matching, (pageNumber) => {
+      this.params.goToPage(pageNumber);
+      this.querySelector(".table-toolbar")?.scrollIntoView({ block: "nearest" });
+    });
   }
 }
 
@@ -202,7 +200,7 @@ function renderProgress(progress: number): TemplateResult {
 const MAX_DIAGRAM_MEMBERS = 18;
 
 function hasDiagram({ status, diagram, playback, store }: ViewState, group: Group): boolean {
-  if (status?.data_directory) return false;
+  if (status?.data_directory || group.kind === "registry") return false;
   // The diagram would claim that there are no members.
   if (!listDrawnMembers(group).length && (group.members.length || group.state === "unknown")) return false;
   // Not every application's diagram is recorded.
@@ -210,12 +208,12 @@ function hasDiagram({ status, diagram, playback, store }: ViewState, group: Grou
   return !store.error(`diagram?group=${encodeURIComponent(group.path)}`);
 }
 
-function suggestRule({ path, kind, leader, members, is_service: isService }: Group) {
-  if (isService) return suggestServiceRule(path);
-  const hasLeaders = leader || kind === "election" || kind === "lock";
-  return hasLeaders
+function suggestRule(group: Group) {
+  const { path } = group;
+  if (group.is_service) return suggestServiceRule(path);
+  return canHaveLeader(group)
     ? ({ kind: "failover", path } as const)
-    : ({ kind: "members", path, below: members.length || 1 } as const);
+    : ({ kind: "members", path, below: countMembers(group) || 1 } as const);
 }
 
 /** The page of a recognized application, such as Kafka: its status, diagram, failovers, events and tables. */
@@ -249,6 +247,11 @@ export class ApplicationPage extends AppComponent {
     const tables = html`<zs-application-tables .group=${group}></zs-application-tables>`;
     const showsDiagram = !this.isTooLarge && hasDiagram(view, group);
     // The tables are not recorded, so a notice replaces them during playback.
+    const tableSection = group.has_tables
+      ? html`<div class="application-tables">${view.playback ? liveOnlyNotice(view) : keyed(group.path, tables)}</div>`
+      : nothing;
+    const isRegistry = group.kind === "registry";
+    const memberList = html`<zs-member-list .group=${group}></zs-member-list>`;
     return html`<div class="application-page">
       <header>
         <a class="back-to-application" href=${clusterUrl("/")} @click=${close}>${icon("i-left")}Overview</a>
@@ -256,16 +259,22 @@ export class ApplicationPage extends AppComponent {
           ${renderStateIcon(view, group)}${escapeInvisible(getApplicationName(group))}
           <span>${formatLayout(group)}</span>
         </h1>
-        <p class="explanation">${renderStatusMessage(this.view, group)}</p>
+        <p class="explanation">${renderStatusMessage(view, isRegistry ? omitMemberCount(group) : group)}</p>
         ${renderAlertButton(this, suggestRule(group), group.name)}
       </header>
       <div class="application-page-columns">
         ${showsDiagram ? html`<section class="application-diagram" aria-label="Diagram"><zs-diagram></zs-diagram></section>` : nothing}
+        ${isRegistry ? html`<div class="application-registry">${tableSection}${memberList}</div>` : nothing}
         <div class="application-details">
-          <zs-application-pane .path=${group.path} isOnPage .isBesideDiagram=${showsDiagram}></zs-application-pane>
+          <zs-application-pane
+            .path=${group.path}
+            isOnPage
+            .isBesideDiagram=${showsDiagram}
+            .hasMemberList=${!isRegistry}
+          ></zs-application-pane>
           ${renderApplicationEvents(view, group.path)}
         </div>
-        ${group.has_tables ? html`<div class="application-tables">${view.playback ? liveOnlyNotice(view) : keyed(group.path, tables)}</div>` : nothing}
+        ${isRegistry ? nothing : tableSection}
       </div>
     </div>`;
   }

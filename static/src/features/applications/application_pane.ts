@@ -2,15 +2,13 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { clusterUrl } from "../../api/urls";
-import { getShortLabels } from "../../format/groups";
 import { escapeInvisible, renderZnodePath } from "../../format/names";
-import { formatCount, pluralize } from "../../format/numbers";
 import { nameOf } from "../../format/paths";
-import { formatAge, formatPointInTime, formatTimeOfDay } from "../../format/times";
+import { formatAge, formatPointInTime } from "../../format/times";
 import { renderTruncatedName } from "../../format/truncated_names";
 import { getLeaderQualifier } from "../../live/nodes";
 import { explainNeedsMirror, isOnDemand } from "../../live/on_demand";
-import type { Group, Groups, Leadership, Member } from "../../live/protocol";
+import type { Group, Groups, Leadership } from "../../live/protocol";
 import type { Selection, ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
@@ -18,23 +16,11 @@ import "../events";
 import "../health";
 import { formatLayout, getApplicationName, getMemberName, renderStateIcon, renderStatusMessage } from "./application";
 import { renderFailovers } from "./leader_history";
+import "./member_list";
 import "./application_pane.css";
 
 /** A shorter prefix is not distinctive enough to identify an application's znodes. */
 const MIN_PREFIX_LENGTH = 3;
-
-const CROWN = html`<svg class="crown" aria-hidden="true"><use href="#i-crown"></use></svg>`;
-
-/** A current member, or a former one that is expected back. */
-interface MemberEntry {
-  name: string;
-  shortLabel: string;
-  isLeader: boolean;
-  /** Null if the member is missing. */
-  member: Member | null;
-}
-
-const MAX_LISTED_MEMBERS = 40;
 
 /** Shows an application's state, leader, successor, members and failovers. */
 @customElement("zs-application-pane")
@@ -44,6 +30,8 @@ export class ApplicationPane extends AppComponent {
   @property({ type: Boolean }) isOnPage = false;
   /** Omits the members that the diagram or a table shows. */
   @property({ type: Boolean }) isBesideDiagram = false;
+  /** False if the page lists the members itself. */
+  @property({ attribute: false }) hasMemberList = true;
 
   constructor() {
     super();
@@ -66,6 +54,7 @@ export class ApplicationPane extends AppComponent {
         ${renderStateIcon(view, group)}${escapeInvisible(getApplicationName(group))} <span>${formatLayout(group)}</span>
       </h2>
       <p class="explanation">${renderStatusMessage(view, group)}</p>`;
+    const memberList = html`<zs-member-list .group=${group} .isBesideDiagram=${this.isBesideDiagram}></zs-member-list>`;
     return html`<div class="application-pane">
       ${this.isOnPage ? html`<h2 class="visually-hidden">Details</h2>` : heading}
       <zs-subject-problems kind="application" .subject=${path}></zs-subject-problems>
@@ -76,57 +65,14 @@ export class ApplicationPane extends AppComponent {
         <dd><button class="znode-link" @click=${selectZnode}>${renderZnodePath(path)}</button></dd>
       </dl>
       ${isLayoutRecognized ? renderCaveat(view) : nothing}
-      ${this.isOnPage ? nothing : renderApplicationEvents(view, path)} ${this.renderMembers(group)}
+      ${this.isOnPage ? nothing : renderApplicationEvents(view, path)} ${this.hasMemberList ? memberList : nothing}
       ${renderFailovers(history, view.now)} ${isLayoutRecognized ? nothing : renderDeclarationHelp(group)}
     </div>`;
-  }
-
-  private renderMembers(group: Group): unknown {
-    // Tables are not recorded.
-    const hasMemberTable = this.isBesideDiagram && group.has_member_table && !this.view.playback;
-    const drawn = this.isBesideDiagram ? listDrawnMembers(group) : [];
-    const shownElsewhere = new Set<Member | null>(hasMemberTable ? group.members : drawn);
-    const others = getMemberEntries(group).filter(({ member }) => !shownElsewhere.has(member));
-    if (shownElsewhere.size > 0 && !others.length) return nothing;
-    // `is_queue` means that the members wait in line, as for a lock. Their order then shows who is next, so keep it.
-    const entries = group.is_queue ? others : sortByImportance(others);
-    const hiddenCount = entries.length - MAX_LISTED_MEMBERS;
-    const missingSuffix = group.missing_members?.length ? `, ${formatCount(group.missing_members.length)} missing` : "";
-    const partialTitle = entries.some(({ member }) => member) ? "Other members" : "Missing members";
-    const title = shownElsewhere.size > 0 ? partialTitle : pluralize(group.members.length, "member") + missingSuffix;
-    return html`<h3 class="pane-heading">${title}</h3>
-      <ul class="application-members">
-        ${entries.slice(0, MAX_LISTED_MEMBERS).map((entry) => html`<li>${this.renderMember(group, entry)}</li>`)}
-      </ul>
-      ${hiddenCount > 0 ? html`<p class="pane-note">and ${formatCount(hiddenCount)} more</p>` : nothing}`;
-  }
-
-  private renderMember(group: Group, entry: MemberEntry): TemplateResult {
-    const { member } = entry;
-    if (!member) return renderMissingMember(group, entry);
-    const role = getMemberRole(group, member);
-    const { note = "", session, path } = member;
-    const qualifier = entry.isLeader ? getLeaderQualifier(this.view) : "";
-    // The role is omitted if the member's note already mentions it.
-    const details = [note.includes(qualifier + role) ? "" : qualifier + role, note].filter(Boolean).join(", ");
-    // A member that has a session is selected as a "node", which is a client process.
-    const selection: Selection = session ? { kind: "node", id: session } : { kind: "znode", path };
-    return html`<button @click=${() => this.select(selection)}>
-      ${renderMemberAvatar(group, entry)}
-      <span><b>${escapeInvisible(entry.name)}</b> <small>${escapeInvisible(details)}</small></span>
-    </button>`;
   }
 
   private select(selection: Selection): void {
     this.view.dispatch({ type: "select", selection });
   }
-}
-
-/** The diagram has a node for each session and, in a queue, for each persistent znode. See overview/slots.py. */
-export function listDrawnMembers({ members, is_queue: isQueue }: Group): Member[] {
-  return members.filter(({ session }, index) =>
-    session ? members.findIndex((other) => other.session === session) === index : isQueue,
-  );
 }
 
 function explainAbsence(groups: Groups | null): string {
@@ -173,26 +119,6 @@ function renderSuccessor(group: Group): unknown {
 }
 
 /**
- * Returns a member's role, or "" for an ordinary member. `group.leader_title` is the application's own word for its
- * leader.
- */
-function getMemberRole(group: Group, member: Member): string {
-  if (member.path === group.leader) return group.leader_title || "leader";
-  if (member.path === group.successor) return "next in line";
-  // The session of an unreadable znode is unknown, and members with stable names are never persistent.
-  return member.session || group.stable_names ? "" : "persistent znode";
-}
-
-function renderMissingMember(group: Group, entry: MemberEntry): TemplateResult {
-  const since = group.missing_members?.find(({ name }) => name === entry.name)?.since;
-  const status = since === undefined ? "missing" : `missing since ${formatTimeOfDay(since)}`;
-  return html`<div>
-    ${renderMemberAvatar(group, entry)}
-    <span><b>${escapeInvisible(entry.name)}</b> <small class="is-critical">${status}</small></span>
-  </div>`;
-}
-
-/**
  * Explains how to make Zooscope recognize an unknown application. The user writes a declaration, which is a Python
  * object that describes the application's layout (the way it names and arranges its znodes).
  */
@@ -232,37 +158,4 @@ function getCommonPrefix(names: readonly string[]): string {
     while (!name.startsWith(prefix)) prefix = prefix.slice(0, -1);
   }
   return prefix.replace(/\d+$/, "");
-}
-
-/** Returns the current and missing members. The order is that of the group, or by name if any member is missing. */
-function getMemberEntries(group: Group): MemberEntry[] {
-  const { members, missing_members: missing = [] } = group;
-  const entries = [
-    ...members.map((member) => ({ name: getMemberName(member), isLeader: member.path === group.leader, member })),
-    ...missing.map(({ name }) => ({ name, isLeader: false, member: null })),
-  ];
-  if (missing.length) entries.sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
-  // `kind` is "" if Zooscope does not recognize the application. The avatars then have no labels.
-  const shortLabels = group.kind ? getShortLabels(entries.map(({ name }) => name)) : [];
-  return entries.map((entry, index) => ({ ...entry, shortLabel: shortLabels[index] ?? "" }));
-}
-
-/** Returns the leader first, then the missing members, then the others. */
-function sortByImportance(entries: readonly MemberEntry[]): MemberEntry[] {
-  return entries.toSorted((a, b) => Number(b.isLeader) - Number(a.isLeader) || Number(!b.member) - Number(!a.member));
-}
-
-function renderMemberAvatar(group: Group, entry: MemberEntry): TemplateResult {
-  const tooltip = `${escapeInvisible(entry.name)}${entry.member ? "" : " is missing"}`;
-  return html`<span class="member-avatar" data-variant=${getVariant(group, entry)} data-tooltip=${tooltip}>
-    ${entry.isLeader ? CROWN : nothing}${entry.shortLabel}
-  </span>`;
-}
-
-function getVariant(group: Group, { isLeader, member }: MemberEntry): string {
-  if (isLeader) return "leader";
-  if (!member) return "missing";
-  // A member without a session is a persistent znode.
-  if (!member.session) return "persistent";
-  return group.kind ? "member" : "unrecognized";
 }

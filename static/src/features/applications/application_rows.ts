@@ -1,6 +1,7 @@
 // Builds, orders and renders the rows of the application list. Many applications can have the same layout.
 import { html, nothing, type TemplateResult } from "lit";
 import { clusterUrl } from "../../api/urls";
+import { countMembers } from "../../format/groups";
 import { escapeInvisible } from "../../format/names";
 import { formatCount } from "../../format/numbers";
 import { capitalize } from "../../format/text";
@@ -165,7 +166,7 @@ export class RowRenderer {
     const { path, members, missing_members: missing = [] } = group;
     const leader = members.find((member) => member.path === group.leader);
     // If members keep their names when they rejoin, Zooscope can tell which are missing, and shows "2 of 3".
-    const expectedCount = group.stable_names ? ` of ${formatCount(members.length + missing.length)}` : "";
+    const expectedCount = group.stable_names ? ` of ${formatCount(countMembers(group) + missing.length)}` : "";
     const history = view.groups?.leader_history?.[path] ?? [];
     const hasLeaderBar = this.options.hasLeaderHistory && (history.length > 0 || Boolean(group.leader));
     // A group has no `kind` if Zooscope does not recognize its znodes. Its row invites the user to declare what it is.
@@ -186,7 +187,7 @@ export class RowRenderer {
         >${leader ? renderTruncatedName(getMemberName(leader)) : "–"}</span
       >
       <span class="application-size" data-label="Members"
-        ><span class="visually-hidden">Members: </span>${formatCount(members.length)}${expectedCount}</span
+        ><span class="visually-hidden">Members: </span>${formatCount(countMembers(group))}${expectedCount}</span
       >
       <span class="application-message">
         ${renderProblemsOrStatus(view, group)} ${group.kind ? nothing : html`<u>Declare application</u>`}
@@ -199,11 +200,12 @@ export class RowRenderer {
   private renderLayoutToggle(row: Extract<ApplicationRow, { type: "layout" }>, tabIndex: number): TemplateResult {
     const { name, groups, isExpanded } = row;
     const toggle = () => this.options.onToggleLayout(name);
-    const memberCount = groups.reduce((sum, { members }) => sum + members.length, 0);
+    const memberCount = groups.reduce((sum, group) => sum + countMembers(group), 0);
     return html`<button class="application-row" tabindex=${tabIndex} aria-expanded=${isExpanded} @click=${toggle}>
       ${icon(isExpanded ? "i-down" : "i-right")}
       <span class="application-name">
-        <b>${escapeInvisible(name) || "Unrecognized layouts"}</b> <small>${formatCount(groups.length)} instances</small>
+        <b>${escapeInvisible(name) || "Unrecognized layouts"}</b>
+        <small>${formatCount(groups.length)} applications</small>
       </span>
       <span class="application-leader"></span>
       <span class="application-size" data-label="Members"

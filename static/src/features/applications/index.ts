@@ -1,4 +1,4 @@
-export { areStatesCurrent, getApplicationName } from "./application";
+export { areStatesCurrent, getApplicationName, getMemberName } from "./application";
 export { ApplicationList } from "./application_list";
 export { ApplicationPane } from "./application_pane";
 

@@ -6,15 +6,22 @@ import { parseSequentialName } from "../../format/sequential_names";
 import { applyTypography } from "../../format/text";
 import { formatDuration, formatTimeAgo, formatTimeOfDay } from "../../format/times";
 import { truncateName } from "../../format/truncated_names";
-import { getClockIntervalMs, getMemberNote, getWatchedNodes, hasUnknownWatches } from "../../live/nodes";
+import {
+  getClockIntervalMs,
+  getMemberNote,
+  getWatchedNodes,
+  hasUnknownWatches,
+  listOpenMembers,
+} from "../../live/nodes";
 import { overviewHooks } from "../../live/overview";
-import type { Diagram, Node } from "../../live/protocol";
+import type { Diagram, Member, Node } from "../../live/protocol";
 import { isConnected } from "../../live/staleness";
 import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
 import { glyphId, icon } from "../../ui/icons";
 import { type Action, describeNodeAction, NODE_ACTIONS, renderActionList } from "../actions";
+import { getMemberName } from "../applications";
 import "../health";
 import { renderExpireAction } from "../sessions";
 import { describeNode, formatNodeRole, getSelfReport, type SentencePart } from "./node_description";
@@ -44,14 +51,14 @@ export class NodePane extends AppComponent {
   }
 
   protected override render(): TemplateResult {
-    return renderNodePane(this.view, this.nodeId);
+    return renderNodePane(this.view, this.nodeId, () => this.services.navigation.showSession(this.nodeId));
   }
 }
 
-export function renderNodePane(view: ViewState, nodeId: string): TemplateResult {
+export function renderNodePane(view: ViewState, nodeId: string, showSession?: () => void): TemplateResult {
   const { diagram } = view;
   const node = diagram?.nodes[nodeId];
-  if (!diagram || !node) return renderMissingNode(view, nodeId);
+  if (!diagram || !node) return renderMissingNode(view, nodeId, showSession);
   return html`
     <h2 class="title" data-tooltip=${escapeInvisible(node.name)}>
       ${truncateName(node.name)} <span>${formatNodeRole(node, diagram)}</span>
@@ -65,11 +72,34 @@ export function renderNodePane(view: ViewState, nodeId: string): TemplateResult 
   `;
 }
 
-function renderMissingNode(view: ViewState, nodeId: string): TemplateResult {
+/** Time travel has only the list of an application that has no diagram. */
+function renderListedMember(member: Member): TemplateResult {
+  const name = getMemberName(member);
+  return html`
+    <h2 class="title" data-tooltip=${escapeInvisible(name)}>${truncateName(name)} <span>member</span></h2>
+    <dl class="facts">
+      ${
+        member.note
+          ? html`<dt>Details</dt>
+              <dd>${escapeInvisible(member.note)}</dd>`
+          : nothing
+      }
+      <dt>Session</dt>
+      <dd><span class="mono">${member.session}</span></dd>
+    </dl>
+    <p class="pane-note">Its connection and its znodes are shown only in the live view.</p>
+  `;
+}
+
+function renderMissingNode(view: ViewState, nodeId: string, showSession?: () => void): TemplateResult {
+  const member = listOpenMembers(view, view.group).find(({ session }) => session === nodeId);
+  if (member && view.playback) return renderListedMember(member);
+  const absence = view.status?.lab ? "It is no longer in the diagram." : "It is not among the listed members.";
   const close = (): void => view.dispatch({ type: "close-inspector" });
   return html`
     <h2 class="title">${truncateName(nodeId)}</h2>
-    <p class="explanation">${view.diagram ? "It is no longer in the diagram." : "No data yet."}</p>
+    <p class="explanation">${view.diagram ? absence : "No data yet."}</p>
+    ${view.diagram && !view.status?.lab && showSession ? html`<button class="btn-line" @click=${showSession}>Open session</button>` : nothing}
     ${view.diagram ? html`<button class="btn-line" @click=${close}>Close</button>` : nothing}
   `;
 }
@@ -133,12 +163,13 @@ function renderServer(view: ViewState, { server: id, last_seen_at: lastSeenAt }:
   return html`<button class="name plain" @click=${select}>server ${escapeInvisible(id)}</button>${lastSeen}`;
 }
 
-function renderEphemerals(view: ViewState, { ephemerals = [] }: Node): TemplateResult | null {
+function renderEphemerals(view: ViewState, node: Node): TemplateResult | null {
+  const { ephemerals = [] } = node;
   if (!ephemerals.length) return null;
   const links = ephemerals
     .slice(0, MAX_LISTED_EPHEMERALS)
     .map((path) => renderZnodeLink(view, path, glyphId("ephemeral", parseSequentialName(path) !== null)));
-  const omittedCount = ephemerals.length - links.length;
+  const omittedCount = ephemerals.length - links.length + (node.unlisted_ephemeral_count ?? 0);
   return html`${links}${omittedCount > 0 ? html`<small>and ${formatCount(omittedCount)} more</small>` : nothing}`;
 }
 

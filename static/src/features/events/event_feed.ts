@@ -57,7 +57,7 @@ export class EventFeed extends AppComponent {
     if (!this.feed.value) return html`<p class="events-note">${this.feed.error?.message ?? "No data."}</p>`;
     const target = { page: "activity", params: this.path ? { path: this.path } : {} } as const;
     return html`<div class="event-feed">
-      ${events.length ? renderEvents(this, events) : html`<p class="events-note">No events yet.</p>`}
+      ${events.length ? renderEvents(this, events) : html`<p class="events-note">${needsFilter ? "No recent events were recorded." : "No events yet."}</p>`}
       ${hasMore && !this.view.playback ? renderLink(this, target, "More events", "text-link") : nothing}
     </div>`;
   }
@@ -102,7 +102,8 @@ function renderSubjectLink(host: AppComponent, event: Event): unknown {
   }
   const isOpen = view.page === "overview" && view.group === application;
   if (application && !isOpen) return renderLink(host, { group: application }, "Application", "text-link");
-  if (session && event.kind === "session-expired")
+  const hasSessionEnded = event.kind === "session-expired" || (event.kind === "member-left" && event.detail);
+  if (session && hasSessionEnded)
     return renderLink(host, { page: "sessions", params: { tab: "ended", ended: session } }, "Session", "text-link");
   return server ? renderLink(host, { server }, "Server", "text-link") : nothing;
 }

@@ -101,8 +101,9 @@ export class IncidentPage extends AppComponent {
     // The incident's own copy of the problem does not follow its silence.
     const activeProblems = until === undefined ? getReports(view).flatMap(({ problems = [] }) => problems) : [];
     const activeProblem = activeProblems.find((candidate) => candidate.id === problem.id);
+    const title = (problem.check === "application" && (problem.subject_name || problem.application)) || problem.title;
     const exportUrl = clusterUrl(`/api/incidents/${encodeURIComponent(id)}/export`);
-    return html`<h1 class="status-headline">Incident: ${escapeInvisible(problem.title)}</h1>
+    return html`<h1 class="status-headline">Incident: ${escapeInvisible(title)}</h1>
       <p>${renderStatusLabel(problem.severity)} ${renderMessage(problem.message)}</p>
       <p class="health-note">${period}</p>
       <div class="problem-actions">

@@ -306,7 +306,7 @@ export class ProblemDetails extends AppComponent {
   private readonly openSubject = (): void => {
     const { subject_kind: kind, subject } = this.problem;
     const { navigation } = this.services;
-    if (kind === "session") return navigation.showSession({ id: subject, showWrites: false });
+    if (kind === "session") return navigation.showSession(subject);
     if (kind === "application") return openTarget(this, { group: subject });
     if (kind === "znode")
       return this.view.dispatch({ type: "navigate", page: "znodes", selection: { kind, path: subject } });

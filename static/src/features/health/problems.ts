@@ -79,11 +79,16 @@ export class SubjectProblems extends AppComponent {
   @property() subject = "";
 
   protected override render(): unknown {
+    // An application's own status line has the text of its first problem.
+    const group = this.view.groups?.groups[this.subject];
+    const isInStatusLine = (group?.problems?.length ?? 0) <= 1;
     const items = getSubjectProblems(this.view, this.kind, this.subject).map((problem) => {
-      const { title, message } = problem;
+      const { check, message, subject_name: name } = problem;
+      // A problem of a Dubbo registry is about one of its applications or interfaces, whose name says enough.
+      const part = check === "application" && group && name !== group.name ? name : "";
+      const title = part || problem.title;
       const severity = getDisplayedSeverity(problem);
-      // An application's own status line already has the text of its built-in check.
-      const text = problem.check === "application" ? nothing : renderMessage(message);
+      const text = check === "application" && (isInStatusLine || part) ? nothing : renderMessage(message);
       return html`<li data-health=${severity}>
         <p>${renderStatusLabel(severity)} <b>${escapeInvisible(title)}</b> ${renderStateTags(problem)}</p>
         <p>${text} ${renderLink(this, getProblemTarget(problem), "What to do", "health-link")}</p>

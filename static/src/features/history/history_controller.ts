@@ -141,6 +141,7 @@ export class HistoryController implements ReactiveController {
           recursive: recursive || undefined,
           latest: true,
           limit: PAGE_SIZE,
+          owners: true,
           gaps: true,
           before,
           ...range,

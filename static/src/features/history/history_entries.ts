@@ -177,7 +177,9 @@ function areRelated(first: RecordedChange, second: RecordedChange): boolean {
   // A gap without `from` is the start of the history, which keeps its own row.
   if (first.kind === "gap" && second.kind === "gap") return Boolean(first.from && second.from);
   const areDeletions = first.kind === "deleted" && second.kind === "deleted";
-  return areDeletions && first.session === second.session && first.author === second.author;
+  const haveSameCause =
+    first.removal_cause === second.removal_cause && (!first.removal_cause || first.owner === second.owner);
+  return areDeletions && haveSameCause && first.session === second.session && first.author === second.author;
 }
 
 function diffChange(change: RecordedChange, previous: RecordedChange | undefined): Omit<HistoryEntry, "change"> {

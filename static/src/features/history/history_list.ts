@@ -6,6 +6,7 @@ import { fromBase64 } from "../../format/bytes";
 import { splitLines } from "../../format/content";
 import { escapeInvisible, renderEscaped, renderTextRun, renderZnodePath } from "../../format/names";
 import { formatCount, formatZxid, pluralize } from "../../format/numbers";
+import { capitalize } from "../../format/text";
 import { formatDuration, formatPointInTime, formatTimestamp } from "../../format/times";
 import { ACCESS_MARKERS, MISSING_VALUE_MESSAGES } from "../../format/znode_labels";
 import type { Znode } from "../../live/protocol";
@@ -30,20 +31,21 @@ const MIN_RESTORABLE_GAP_MS = 60_000;
 
 export const UNKNOWN_AUTHOR = "The author is unknown.";
 
-/** Renders the user, process or session that made a change. Returns null if none is known. */
-export function renderChangeAuthor(
-  host: AppComponent,
-  { author, session, client, via_zooscope: isZooscopeSession }: RecordedChange,
-): TemplateResult | null {
+/** Renders the user, process or session that made a change, or whose end caused it. Returns null if none is known. */
+export function renderChangeAuthor(host: AppComponent, change: RecordedChange): TemplateResult | null {
+  const { author, session, client, via_zooscope: isZooscopeSession, owner, removal_cause: cause } = change;
+  if (owner && cause) return html`${escapeInvisible(capitalize(cause))} (${renderSessionLink(host, owner, owner)})`;
   const name = author ? html`<b>${renderEscaped(author)}</b>` : null;
   // All users of Zooscope share its ZooKeeper session, so that session's ID is not worth showing.
   if (name && isZooscopeSession) return html`${name}, via Zooscope`;
   if (!session) return name;
-  const showSession = () => host.services.navigation.showSession({ id: session, showWrites: true });
-  // prettier-ignore
-  const link = html`<button type="button" class="link" data-tooltip="View session activity" @click=${showSession}
-    >session ${session}</button>`;
+  const link = renderSessionLink(host, session, `session ${session}`);
   return html`${name ? html`${name}, ` : nothing}${link} from ${escapeInvisible(client) || "an unknown address"}`;
+}
+
+function renderSessionLink(host: AppComponent, id: string, label: string): TemplateResult {
+  const show = () => host.services.navigation.showSession(id);
+  return html`<button type="button" class="link" data-tooltip="View the session" @click=${show}>${label}</button>`;
 }
 
 /** Renders the time of a change as a link that shows the page as it was at that time. */
@@ -74,7 +76,7 @@ function showsZxids(view: ViewState): boolean {
 }
 
 /** A component that shows the history of one znode. */
-interface HistoryHost extends AppComponent {
+export interface HistoryHost extends AppComponent {
   path: string;
   /** The last known state of the znode, which is kept after its deletion. */
   znode: Znode | null;
@@ -184,6 +186,7 @@ export class HistoryList {
    */
   private renderRestore(first: RecordedChange, changes: readonly RecordedChange[] = [first]): unknown {
     const { host } = this;
+    if (changes.every(({ owner }) => owner)) return nothing; // Ephemeral znodes are never restored.
     if (!hasStateBefore(this.history.entries ?? [], first, host.path)) return nothing;
     const deletions = changes.filter(({ kind, path }) => kind === "deleted" && path === host.path);
     const ownEntries = deletions.length ? this.getOwnEntries() : [];

@@ -10,7 +10,7 @@ import { errorNote } from "../../ui/form";
 import type { TimeRange } from "../../ui/navigation";
 import { QueryParam } from "../../ui/query_param";
 import { HistoryController } from "./history_controller";
-import { HistoryList, renderChangeAuthor, renderRestoreButton, UNKNOWN_AUTHOR } from "./history_list";
+import { type HistoryHost, HistoryList, renderChangeAuthor, renderRestoreButton, UNKNOWN_AUTHOR } from "./history_list";
 import "./history.css";
 
 type HistoryScope = "znode" | "subtree";
@@ -68,7 +68,14 @@ export class HistoryTab extends AppComponent {
     const { status } = this.view;
     const clusterZxid = this.scope.value === "subtree" ? status?.zxid : "";
     const source = [status?.session, status?.data_directory?.loading];
-    return [this.znode?.stat?.mzxid, this.znode?.stat?.aversion, this.deletedAtMs, clusterZxid, ...source].join();
+    return [
+      this.znode?.stat?.mzxid,
+      this.znode?.stat?.aversion,
+      this.deletedAtMs,
+      clusterZxid,
+      ...source,
+      isCauseDue(this),
+    ].join();
   }
 
   protected override willUpdate(changed: PropertyValues<this>): void {
@@ -122,7 +129,7 @@ export class DeletionNotice extends AppComponent {
     this,
     () => (this.view.recording ? { path: this.path, recursive: false, range: null } : null),
     // The changes are loaded again whenever this key changes.
-    () => `${this.deletedAtMs} ${this.view.status?.session}`,
+    () => `${this.deletedAtMs} ${this.view.status?.session} ${isCauseDue(this)}`,
   );
 
   constructor() {
@@ -142,12 +149,19 @@ export class DeletionNotice extends AppComponent {
     const author = deletion && renderChangeAuthor(this, deletion);
     return html`<div class="znode-deleted">
       <p role="status">
-        <b>Deleted ${time}</b>${author ? html` by ${author}` : nothing}.
+        <b>Deleted ${time}</b>${author ? html`${deletion.removal_cause ? "." : " by"} ${author}` : nothing}.
         ${deletion && !author ? UNKNOWN_AUTHOR : nothing} Showing its last value.
       </p>
       ${deletion ? renderRestoreButton(this, "Restore") : nothing}
     </div>`;
   }
+}
+
+/** Polling shows the end of a session a few seconds after the deletion of its znodes. */
+const REMOVAL_CAUSE_DELAY_MS = 5_000;
+
+function isCauseDue({ view, znode, deletedAtMs }: HistoryHost): boolean {
+  return znode?.kind === "ephemeral" && deletedAtMs !== null && view.now - deletedAtMs > REMOVAL_CAUSE_DELAY_MS;
 }
 
 function formatHistoryRange({ from, to }: TimeRange, path: string): string {

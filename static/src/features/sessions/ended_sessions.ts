@@ -1,6 +1,6 @@
 import { Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
-import { customElement } from "lit/decorators.js";
+import { customElement, property } from "lit/decorators.js";
 import type { EndedSession } from "../../api/endpoints";
 import { formatApplication } from "../../format/groups";
 import { escapeInvisible, renderMessage } from "../../format/names";
@@ -24,10 +24,19 @@ const UNKNOWN = html`<span class="none">Unknown</span>`;
 /** The sessions that have ended, with the facts that tell a failure of the client from one of the ensemble. */
 @customElement("zs-ended-sessions")
 export class EndedSessions extends AppComponent {
+  @property({ attribute: false }) onShowWrites: (sessionId: string) => void = () => {};
+
+  /** The session that was open when the list appeared. It comes first, however old it is. */
+  private linkedId: string | undefined;
   private readonly expandedId = new QueryParam<string>(this, "ended", "");
   private readonly task = new Task(this, {
     args: () => [],
-    task: (_, { signal }) => this.services.api.request("GET", "/api/sessions/ended", { signal }),
+    task: (_, { signal }) => {
+      const read = (session?: string) =>
+        this.services.api.request("GET", "/api/sessions/ended", { query: { session }, signal });
+      this.linkedId ??= this.expandedId.value;
+      return Promise.all([read(), this.linkedId ? read(this.linkedId) : null]);
+    },
   });
 
   constructor() {
@@ -39,15 +48,27 @@ export class EndedSessions extends AppComponent {
   }
 
   protected override render(): unknown {
-    const outcome = this.task.value;
+    const [outcome, linked] = this.task.value ?? [];
     if (!outcome?.ok) return outcome ? errorNote(outcome.error) : renderMutedNote("Loading…");
-    const { sessions, has_more: hasOlder } = outcome.value;
-    if (!sessions.length) return html`<p class="sessions-empty">Zooscope has not seen any session end.</p>`;
-    return html`<p class="sessions-tools sessions-note">
-        Was it the client or the ensemble? Open a session to see the evidence.
-      </p>
+    const { sessions: latest, has_more: hasOlder } = outcome.value;
+    const first = linked?.ok ? linked.value.sessions : [];
+    const sessions = [...first, ...latest.filter(({ id }) => id !== first[0]?.id)];
+    const absence = linked?.ok && !first.length ? this.renderAbsence(this.linkedId!) : null;
+    if (!sessions.length) return absence ?? html`<p class="sessions-empty">Zooscope has not seen any session end.</p>`;
+    return html`${absence}
+      <p class="sessions-tools sessions-note">Was it the client or the ensemble? Open a session to see the evidence.</p>
       ${this.renderTable(sessions)}
       ${hasOlder ? renderMutedNote("GET /api/sessions/ended lists older sessions.") : nothing}`;
+  }
+
+  private renderAbsence(id: string): TemplateResult {
+    return html`<p class="sessions-tools sessions-note">
+      Session ${escapeInvisible(id)} has ended, but it is not in this list. ${this.renderWritesButton(id)}
+    </p>`;
+  }
+
+  private renderWritesButton(id: string): TemplateResult {
+    return html`<button type="button" class="link" @click=${() => this.onShowWrites(id)}>Show its writes</button>`;
   }
 
   private renderTable(sessions: readonly EndedSession[]): TemplateResult {
@@ -92,6 +113,7 @@ export class EndedSessions extends AppComponent {
         <h3>Evidence</h3>
         <p>${renderMessage(evidence)}</p>
         ${interval ? html`<p>It ended ${interval}.</p>` : nothing} ${link ? html`<p>Member of ${link}.</p>` : nothing}
+        <p>${this.renderWritesButton(session.id)}</p>
       </section>
       <section>
         <h3>The ensemble before the session ended</h3>

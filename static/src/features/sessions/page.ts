@@ -56,10 +56,22 @@ export class SessionsPage extends AppComponent {
 
   /** Opens the session that a link on another page asked for. */
   protected override willUpdate(): void {
-    const request = this.services.navigation.takeSessionRequest();
-    if (!request) return;
-    if (request.showWrites) this.showWrites(request.id);
-    else this.showDetails(request.id);
+    const sessionId = this.services.navigation.takeSessionRequest();
+    if (sessionId) void this.showSession(sessionId);
+  }
+
+  private async showSession(id: string): Promise<void> {
+    this.showDetails(id);
+    if (this.view.playback) return;
+    const { ok, value } = await this.services.api.request("GET", "/api/sessions/{id}", { params: { id } });
+    const isStillShown = this.isConnected && this.tab.value === "sessions" && this.listParams.filter.value === id;
+    if (!ok || value.exists || !isStillShown) return;
+    this.listParams.setFilter("");
+    this.listParams.expandedId.value = "";
+    // A data directory has no list of ended sessions.
+    if (this.view.status?.data_directory) return this.showWrites(id);
+    this.services.query.setParam("ended", id);
+    this.tab.value = "ended";
   }
 
   private showDetails(sessionId: string): void {
@@ -125,7 +137,9 @@ export class SessionsPage extends AppComponent {
   private renderCurrentTab(): TemplateResult {
     const tab = this.tab.value;
     if (tab === "ended")
-      return this.view.playback ? liveOnlyNotice(this.view) : html`<zs-ended-sessions></zs-ended-sessions>`;
+      return this.view.playback
+        ? liveOnlyNotice(this.view)
+        : html`<zs-ended-sessions .onShowWrites=${(id: string) => this.showWrites(id)}></zs-ended-sessions>`;
     if (tab === "writers" && isOnDemand(this.view))
       return html`<p class="sessions-empty">${explainNeedsMirror("The history of writes")}</p>`;
     if (tab === "writers")

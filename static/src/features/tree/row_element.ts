@@ -1,6 +1,6 @@
 // One row of the tree: its markup, description, tooltip and highlight.
 import { html, nothing, render, type TemplateResult } from "lit";
-import { escapeInvisible, renderZnodeName } from "../../format/names";
+import { decodeUrlName, escapeInvisible, renderZnodeName } from "../../format/names";
 import { formatBytes, formatCount, pluralize } from "../../format/numbers";
 import { parentOf } from "../../format/paths";
 import { parseSequentialName } from "../../format/sequential_names";
@@ -153,7 +153,7 @@ export function tombstoneContent(tombstone: Tombstone, { path, depth, steps, rem
 /** Renders a znode's name. A name with invisible characters is not truncated, so that its escapes stay visible. */
 function renderName(name: string, depth: number, isSequential: boolean, tooltip: string): TemplateResult {
   // The children of the root are shown with a leading slash.
-  const text = depth === 1 ? `/${name}` : name;
+  const text = decodeUrlName(depth === 1 ? `/${name}` : name);
   if (isSequential || escapeInvisible(text) !== text) return renderZnodeName(text, { sequential: isSequential });
   return renderTruncatedName(text, NO_SIBLING_NAMES, tooltip);
 }

@@ -4,7 +4,7 @@
 // `preview_bytes` bytes of each znode's data, so a normal search covers only those. The user can then request a full
 // data search (`search.fullData`), which reads the rest from ZooKeeper.
 import { html, nothing, type TemplateResult } from "lit";
-import { escapeInvisible, renderEscaped } from "../../format/names";
+import { decodeUrlPath, escapeInvisible, renderEscaped } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
 import { nameOf } from "../../format/paths";
 import { parseSequentialName } from "../../format/sequential_names";
@@ -131,12 +131,13 @@ function renderAction(label: string, onClick: () => void): TemplateResult {
 
 /**
  * Renders one option in the list of search results. A hit in a znode's data has an excerpt in `text`, and `start` and
- * `end` locate the match in that excerpt. For a hit in the path, they locate the match in the path.
+ * `end` locate the match in that excerpt. So has a hit in a path with an encoded URL. Otherwise, they locate the match
+ * in the path.
  */
 export function renderSearchHit(hit: SearchHit, id: string, isActive: boolean, onSelect: () => void): TemplateResult {
   const isSequential = parseSequentialName(nameOf(hit.path)) !== null;
   const kindLabel = formatZnodeKind(hit.kind, isSequential);
-  const pathMarkup = hit.text ? renderEscaped(hit.path) : highlight(hit.path, hit.start, hit.end);
+  const pathMarkup = hit.text ? renderEscaped(decodeUrlPath(hit.path)) : highlight(hit.path, hit.start, hit.end);
   return html`<li
     id=${id}
     class=${isActive ? "search-hit active" : "search-hit"}

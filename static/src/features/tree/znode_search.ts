@@ -5,7 +5,7 @@ import { html, nothing, type ReactiveControllerHost, type TemplateResult } from 
 import type { ApiClient, Outcome } from "../../api/client";
 import type { RecordedChange } from "../../api/endpoints";
 import { formatHistoryReach } from "../../format/history_reach";
-import { escapeInvisible, renderEscaped } from "../../format/names";
+import { decodeUrlPath, escapeInvisible, renderEscaped } from "../../format/names";
 import { formatCount } from "../../format/numbers";
 import { isUnder, ROOT } from "../../format/paths";
 import { formatTimeAgo } from "../../format/times";
@@ -335,7 +335,7 @@ export class DeletedZnodeSearch {
     if (!outcome) return { deletions: [], error: null };
     const { ok, value, error } = outcome;
     const hasOtherWords = ({ path }: RecordedChange): boolean =>
-      others.every((word) => path.toLowerCase().includes(word.toLowerCase()));
+      others.every((word) => `${path} ${decodeUrlPath(path)}`.toLowerCase().includes(word.toLowerCase()));
     const newestFirst = ok ? value.filter(hasOtherWords).reverse() : [];
     // Deletions that were found together, as after a gap, share a zxid and can be in any order.
     const deletions = newestFirst.filter(
@@ -379,7 +379,7 @@ export class DeletedZnodeSearch {
     const select = (): void => view.dispatch({ type: "select", selection: { kind: "znode", path } });
     return html`<li>
       <button type="button" @click=${select}>
-        <bdi>${renderEscaped(path)}</bdi>
+        <bdi data-tooltip=${escapeInvisible(decodeUrlPath(path))}>${renderEscaped(decodeUrlPath(path))}</bdi>
         <small>deleted ${time}${author ? html`, by ${renderEscaped(author)}` : nothing}</small>
       </button>
     </li>`;

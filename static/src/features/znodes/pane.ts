@@ -2,7 +2,7 @@ import { html, nothing, type PropertyValues, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
 import { keyed } from "lit/directives/keyed.js";
 import type { SearchMatch } from "../../format/content";
-import { escapeInvisible, renderEscaped, renderZnodeName } from "../../format/names";
+import { decodeUrlName, escapeInvisible, renderEscaped, renderZnodeName } from "../../format/names";
 import { formatZxid } from "../../format/numbers";
 import { ancestorsOf, nameOf, parentOf, ROOT } from "../../format/paths";
 import { parseSequentialName } from "../../format/sequential_names";
@@ -157,7 +157,9 @@ export class ZnodePane extends AppComponent {
     const name = isTopLevel ? path : nameOf(path);
     // Until the znode has loaded, guess from its name.
     const isSequential = znode?.sequential ?? (!isTopLevel && parseSequentialName(name) !== null);
-    return html`<h2 class="znode-name" tabindex="-1">${renderZnodeName(name, { sequential: isSequential })}</h2>`;
+    return html`<h2 class="znode-name ${decodeUrlName(name) === name ? "" : "is-url"}" tabindex="-1">
+      ${renderZnodeName(decodeUrlName(name), { sequential: isSequential })}
+    </h2>`;
   }
 
   /** Says what the znode is, above its Stat. If its kind is unknown, the description of `ephemeralOwner` says why. */
@@ -197,8 +199,7 @@ export class ZnodePane extends AppComponent {
     }
     const { view, path, isDeleted } = this;
     const tab = this.tab.value;
-    // For a deleted znode, the link to its owner opens that session's writes instead of its details.
-    const showSession = (id: string): void => this.services.navigation.showSession({ id, showWrites: isDeleted });
+    const showSession = (id: string): void => this.services.navigation.showSession(id);
     const watchers = keyed(path, html`<zs-znode-watchers .path=${path}></zs-znode-watchers>`);
     return html`${isDeleted ? this.renderDeletionNotice() : nothing}
       <div class="znode-tabs" role="tablist" aria-label="Znode details" @keydown=${this.handleTabKeyDown}>
@@ -297,13 +298,17 @@ function renderOwnerLine(
   const crown = html`<svg class="crown" aria-hidden="true"><use href="#i-crown"></use></svg>`;
   const leader = znode.is_leader && !isDeleted ? html`${crown}the ${getLeaderQualifier(view)}leader` : nothing;
   const session = sessionId ? html`<span>in ${sessionLink}</span>` : nothing;
-  return html`<p class="znode-owner">${prefix} ${renderOwnerName(view, name)}${leader}${session}</p>`;
+  return html`<p class="znode-owner">
+    ${prefix} ${renderOwnerName(view, name, isDeleted ? "" : sessionId)}${leader}${session}
+  </p>`;
 }
 
-function renderOwnerName(view: ViewState, name: string): TemplateResult {
-  const node = Object.values(view.diagram?.nodes ?? {}).find((candidate) => candidate.name === name);
-  if (!node) return html`<b>${escapeInvisible(name)}</b>`;
-  const select = (): void => view.dispatch({ type: "select", selection: { kind: "node", id: node.id } });
+function renderOwnerName(view: ViewState, name: string, sessionId: string): TemplateResult {
+  // Outside the lab, a node's ID is its session ID, and the pane loads it even if it is not in the diagram.
+  const isLoadable = sessionId && !view.status?.lab && !view.playback && !view.status?.data_directory;
+  const id = isLoadable ? sessionId : Object.values(view.diagram?.nodes ?? {}).find((node) => node.name === name)?.id;
+  if (!id) return html`<b>${escapeInvisible(name)}</b>`;
+  const select = (): void => view.dispatch({ type: "select", selection: { kind: "node", id } });
   return html`<button type="button" class="link" @click=${select}>${escapeInvisible(name)}</button>`;
 }
 

@@ -8,7 +8,7 @@ import { mount } from "../../support/mount";
 const member = (name: string, session = name) => ({ path: `/app/${name}`, label: name, session });
 
 async function show(fields: Partial<Group>, view: Partial<ViewState> = {}) {
-  const group: Group = { path: "/app", kind: "registry", layout: "Dubbo", members: [member("a")], ...fields };
+  const group: Group = { path: "/app", kind: "membership", layout: "kazoo Party", members: [member("a")], ...fields };
   const page = await mount(html`<zs-application-page></zs-application-page>`, {
     view: { groups: { groups: { "/app": group } }, group: "/app", ...view },
   });
@@ -36,4 +36,18 @@ it("does not show another application's diagram during time travel", async () =>
     hasDiagram: false,
     listed: ["a"],
   });
+});
+
+it("lists a registry's members instead of drawing them, one page at a time", async () => {
+  expect(await show({ kind: "registry" })).toEqual({ hasDiagram: false, listed: ["a"] });
+  const members = Array.from({ length: 50 }, (_, index) => member(`m${index}`));
+  expect((await show({ kind: "registry", members })).listed).toHaveLength(40);
+});
+
+it("shows the first problem, and counts the others", async () => {
+  const problems = ["A is down.", "B is down.", "C is down."].map((message) => ({ message, remedy: "" }));
+  const group: Group = { path: "/app", kind: "registry", layout: "Dubbo", members: [], state: "critical", problems };
+  const view = { groups: { groups: { "/app": group } }, group: "/app" };
+  const page = await mount(html`<zs-application-page></zs-application-page>`, { view });
+  expect(page.text("header .explanation")).toBe("A is down; and 2 more problems.");
 });

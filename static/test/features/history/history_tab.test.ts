@@ -93,12 +93,20 @@ it("says that a group of deletions may continue on the next page", async () => {
   expect(page.text(".history li")).toMatch(/^At least 50 znodes deleted/);
 });
 
-it("links to the history of the session that made a change", async () => {
+it("links to the session that made a change", async () => {
   const page = await mountHistory([change(5, { session: "0x7", client: "10.0.0.7:50122" })]);
   expect(page.text(".history-author")).toBe("session 0x7 from 10.0.0.7:50122");
   await page.click("session 0x7");
   expect(page.commands).toContainEqual({ type: "navigate", page: "sessions" });
-  expect(page.services.navigation.takeSessionRequest()).toEqual({ id: "0x7", showWrites: true });
+  expect(page.services.navigation.takeSessionRequest()).toBe("0x7");
+});
+
+it("gives the end of a session as the cause, and offers no restore of ephemeral znodes alone", async () => {
+  const deletion = { kind: "deleted", path: `${PATH}/a`, owner: "0x7", removal_cause: "its session expired" } as const;
+  const page = await mountHistory([change(5, deletion)]);
+  await page.click("Include descendants");
+  await waitFor(() => expect(page.text(".history-author")).toBe("Its session expired (0x7)"));
+  expect(page.texts(".history-actions button")).toEqual([]);
 });
 
 it("names the author in the deletion notice", async () => {

@@ -149,8 +149,7 @@ describe("sessions table", () => {
     const backend = backendWith(nodeSessions(3));
     const node3 = backend.sessions[2]!;
     const page = await mount(null, backend.mountOptions);
-    // With `history: false`, the link leads to the session's row instead of its writes.
-    page.services.navigation.showSession({ id: node3.id, showWrites: false });
+    page.services.navigation.showSession(node3.id);
     await page.render(PAGE);
     await waitForDetails(page, "node-3");
     expect(page.texts(".sessions-row")).toHaveLength(1);

@@ -144,6 +144,25 @@ async def test_slow_browser_skips_deltas_and_catches_up_with_one_snapshot(bridge
     await wait_until("deltas resume", lambda: slow.values["status"] == {"a": 306})
 
 
+async def test_large_busy_topic_does_not_starve_the_others_on_a_slow_link(bridge: FakeBridge, hub: Hub) -> None:
+    slow = FakeBrowser()
+    await subscribe_to_status(bridge, hub, slow, {"a": "x" * (MAX_UNACKED_BYTES + 1)})
+    others = ["groups", "health", "events", "ensemble", "servers"]
+    for topic in others:
+        hub.subscribe(slow.connection, topic)
+        await bridge.send(Snapshot(topic, 1, 1, {"a": 1}))
+    for seq in range(6, 9):
+        await bridge.send(Delta("status", 1, seq, {"b": seq}))
+        await asyncio.sleep(0.1)
+        hub.ack(slow.connection, len(slow.frames) - 1)  # The last frame is still on its way.
+        await asyncio.sleep(0.1)
+        assert sum(frame["topic"] == "status" for frame in slow.get_frames("snapshot")) == seq - 5
+        hub.ack(slow.connection, len(slow.frames))
+        await asyncio.sleep(0.1)
+        assert slow.values.keys() == {"status", *others}
+        assert slow.values["status"]["b"] == seq
+
+
 async def test_unacknowledged_bytes_are_bounded(bridge: FakeBridge, hub: Hub) -> None:
     browser = FakeBrowser()
     await subscribe_to_status(bridge, hub, browser)

@@ -18,7 +18,7 @@ from zkbridge.features.znodes.znode_topic import mark_redacted
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.observations import SessionStatus
 from zkbridge.protocol.base import CommandError, Message, Ms, Path
-from zkbridge.protocol.groups import Diagram, Groups
+from zkbridge.protocol.groups import Diagram, Groups, Members
 from zkbridge.protocol.search import Search
 from zkbridge.protocol.status import explain_needs_mirror
 from zkbridge.protocol.topics import InvalidTopicError, Topic
@@ -34,6 +34,7 @@ WRITE_SETTLE_SECONDS = 0.2
 # A mirror that has outgrown its memory keeps its last tree. These topics would present that as current.
 EMPTY_VALUES: dict[str, Message] = {
     "groups": Groups({}),
+    "members": Members({}),
     "previews": Previews({}),
     "diagram": Diagram({}),
     "changes": Changes({}, 0, problem=explain_needs_mirror("The history")),

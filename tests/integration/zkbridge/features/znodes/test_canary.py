@@ -149,7 +149,7 @@ VARIED_PARAMETERS = {
 UNVARIED_PARAMETERS = {
     *("filter", "kind", "server", "session", "prefix", "problems", "show", "user", "action", "result", "table", "mode"),
     *("after", "before", "since", "until", "latest", "offset", "order", "reverse", "sort", "span", "hours"),
-    *("acl", "allow_stale", "as", "data", "gaps", "ephemerals", "wait", "buckets"),
+    *("acl", "allow_stale", "as", "data", "gaps", "ephemerals", "wait", "buckets", "member", "owners"),
     *("depth", "pattern", "syntax", "older_than_seconds", "min_children", "list_all", "inline_errors"),
     "cluster",  # There is only one.
     "before_loss",  # It only chooses a value for `before`.

@@ -11,7 +11,10 @@ from tests.unit.zkbridge.features.applications.cases import A, B, C, load_layout
 from tests.unit.zkbridge.features.applications.replay import Replay
 from tests.unit.zkbridge.features.applications.support import build_tree
 from tests.unit.zkbridge.features.applications.tables import Application
+from zkbridge.features.applications import declarations
 from zkbridge.features.applications.detector import ApplicationDetector
+from zkbridge.features.applications.dubbo import _Providers
+from zkbridge.features.applications.members import MAX_MEMBERS
 from zkbridge.model.hidden import PathFilter
 
 MINUTE_MS = 60_000
@@ -48,14 +51,14 @@ def test_provider_must_match_the_version_and_the_group(
 
 async def test_table_lists_problems_first_and_counts_processes() -> None:
     assert await Application("/dubbo", load_layout("dubbo/interface-other-version", "")).list_rows() == [
-        ("No provider", "demo.Orders", "1.0.0", None, 0, 1),
-        ("Provided", "demo.Orders", "2.0.0", None, 1, 0),
-        ("Provided", "demo.Stock", None, None, 1, 1),
+        ("No provider", "demo.Orders", None, "1.0.0", None, 0, 1),
+        ("Provided", "demo.Orders", "shop", "2.0.0", None, 1, 0),
+        ("Provided", "demo.Stock", "shop", None, None, 1, 1),
     ]
 
 
 async def test_table_follows_the_instances_and_counts_a_process_with_both_registrations_once() -> None:
-    assert [row[4] for row in await Application("/dubbo", load_layout("dubbo/all-healthy", "")).list_rows()] == [2, 2]
+    assert [row[5] for row in await Application("/dubbo", load_layout("dubbo/all-healthy", "")).list_rows()] == [2, 2]
     dubbo = Application("/dubbo", load_layout("dubbo/instance-nested-interfaces", ""))
     assert [row[:2] for row in await dubbo.list_rows()] == [("Provided", f"demo.Node${n}") for n in ("Orders", "Stock")]
     dubbo.delete("/services/shop/provider-1:20880", "/services/shop", "/services")
@@ -147,3 +150,29 @@ async def test_persistent_provider_is_neither_missing_nor_known_to_run() -> None
 def test_member_is_named_after_its_role_application_and_address() -> None:
     dubbo = Application("/dubbo", {build_path("provider", address="ann:secret@[::1]:20880"): (A, b"")})
     assert [member.label for member in dubbo.group.members] == ["provider of shop ([::1]:20880)"]
+
+
+def test_alert_resolves_and_all_members_count_although_their_list_is_cut(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(declarations, "MAX_LISTED_ZNODES", 700)
+    consumers = {
+        build_path("consumer", f"org.Shop{number % 2 or ''}", f"h{number}"): (100 + number, b"")
+        for number in range(MAX_MEMBERS + 200)
+    }
+    provider = build_path("provider")
+    dubbo = Application("/dubbo", {provider: (A, b"")} | consumers)
+    assert dubbo.features.applications.detector.count_members("/dubbo") == dubbo.group.member_count == 1_201
+    dubbo.advance(5_000).delete(provider)
+    assert [problem.id for problem in dubbo.advance(MINUTE_MS).value("health").problems] == [OUTAGE]
+    dubbo.put(provider, owner=B)
+    assert dubbo.advance(MINUTE_MS).value("health").problems == []
+
+
+def test_consumers_with_many_groups_do_not_each_walk_all_providers() -> None:
+    providers = _Providers()
+    for number in range(1, 101):
+        providers.add("1", f"g{number % 2}", f"url{number}", number)
+    results = [providers.find("*", f"{'*,' * 190}{number}")[0] for number in range(500)]
+    assert {(id(result), len(result)) for result in results} == {(id(results[0]), 100)}
+    results = [providers.find("1", f"g0,g1,g0,{number}")[0] for number in range(500)]
+    assert (len(results[0]), all(results)) == (100, True)
+    assert len({id(result) for result in results}) < 30

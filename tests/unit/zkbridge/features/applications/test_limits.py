@@ -116,9 +116,10 @@ def test_members_share_one_decoding_budget(parsed_sizes: list[int]) -> None:
     assert sum(size > 100 for size in parsed_sizes) <= 2
 
 
-def test_too_many_members_make_the_status_incomplete(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_too_many_providers_of_one_interface_make_the_status_incomplete(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("zkbridge.features.applications.declarations.MAX_LISTED_ZNODES", 1)
-    tree = build_tree(("/d/shop/consumers/c%3A%2F%2Fa", A, b""), ("/d/shop/providers/p%3A%2F%2Fb", B, b""))
+    providers = [(f"/d/shop/providers/p%3A%2F%2F{url}", B, b"") for url in ("a%3Fversion%3D2", "b")]
+    tree = build_tree(("/d/shop/consumers/c%3A%2F%2Fa", A, b""), *providers)
     group = get_group(run_detector(tree), "/d")
     assert (group.state, list_problems(group)) == ("unknown", []), (
         "a provider beyond the limit must not be reported missing"

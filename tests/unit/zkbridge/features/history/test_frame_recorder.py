@@ -269,3 +269,23 @@ async def test_nothing_is_kept_of_short_lived_elections(tmp_path: Path) -> None:
         cluster.delete(f"{path}/c_0000000000", path)
         await harness.advance(1_000)
     assert recorder._values._latest.keys() == recorder._recorded_at_ms.keys() == set(RECORDED_TOPICS)
+
+
+async def test_expensive_sessions_wait_but_long_lists_of_members_do_not(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("zkbridge.features.history.frame_recorder.SESSIONS_CPU_SHARE", 1e-12)
+    harness = Harness(tmp_path, SimulatedCluster(lab=False))
+    for session in range(1, 61):
+        harness.cluster.create_sequential("/election", "c_", b"", session)
+    for _ in range(3):
+        await harness.advance(1_000)
+    begin = harness.cluster.now
+    harness.cluster.delete("/election/c_0000000000")
+    await harness.advance(1_000)
+    topics = {frame["topic"] for frame in await harness.frames(begin) if frame["at"] > begin}
+    assert topics >= {"groups", "members?group=%2Felection"}
+    assert not any(topic.startswith("sessions") for topic in topics)
+    for _ in range(10):
+        await harness.advance(1_000)
+    assert any(frame["topic"].startswith("sessions") and frame["at"] > begin for frame in await harness.frames(begin))

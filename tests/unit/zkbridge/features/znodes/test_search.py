@@ -92,7 +92,7 @@ def test_substring_search_matches_naive_search(tree: Tree, target: SearchTarget,
         ("ärger", "substring", "İ-ÄRGER", "ÄRGER"),
         ("orderservice", "glob", "OrderService", None),
         ("orderservice", "regex", "OrderService", None),
-        ("10.0.0.6:20880", "substring", "dubbo%3A%2F%2F10.0.0.6%3A20880%2Fa", "10.0.0.6%3A20880"),
+        ("10.0.0.6:20880", "substring", "dubbo%3A%2F%2F10.0.0.6%3A20880%2Fa", "10.0.0.6:20880"),
         (":1/Order", "substring", "h%3a1%2FOrder", "%3a1%2FOrder"),
         ("6%3A2", "substring", "6%3A2", "6%3A2"),
         ("订单", "substring", "a%E8%AE%A2%E5%8D%95", "%E8%AE%A2%E5%8D%95"),
@@ -104,7 +104,7 @@ def test_only_plain_text_ignores_case_and_percent_encoding(
     text: str, mode: SearchMode, name: str, matched: str | None
 ) -> None:
     matches = Scan(build_tree({f"/{name}": b""}), Query(text, "path", mode)).step(10)
-    assert [match.path[match.start : match.end] for match in matches] == ([matched] if matched else [])
+    assert [(match.text or match.path)[match.start : match.end] for match in matches] == ([matched] if matched else [])
 
 
 REGEX_PARTS = st.sampled_from(
