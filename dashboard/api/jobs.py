@@ -43,6 +43,7 @@ from dashboard.audit import audit_log
 from dashboard.audit.models import AuditEntry
 from dashboard.core import acl, clusters, errors
 from dashboard.core.errors import RequestError
+from dashboard.core.job_kinds import DIFF_KINDS, PERMISSIONS_BY_KIND, TRANSFER_KINDS, JobKind
 from dashboard.core.limits import CapacityError
 from dashboard.jobs import models, row_values, runner, store
 from dashboard.jobs.acls import AclChange
@@ -201,7 +202,7 @@ class Job(Message, frozen=True, kw_only=True):
     """A background job. Times are in ms since the Unix epoch."""
 
     id: UUID
-    kind: str
+    kind: JobKind
     user: str
     path: str
     parameters: dict[str, Any]
@@ -361,7 +362,7 @@ class DiffRequest(Request, frozen=True):
 @router.post("/delete", status=202, summary="Delete a subtree recursively")
 async def delete(request: ApiRequest, body: DeleteRequest) -> JobResponse:
     _check_confirmation(body, body.confirm)
-    await permissions.check(request.auth, "subtree.delete", _validate_non_root_path(body.path), recursive=True)
+    await _check_permissions(request.auth, "subtree.delete", _validate_non_root_path(body.path))
     parameters = {"path": body.path, "include_changes": body.include_changes}
 
     def create_work(context: JobContext) -> Deletion:
@@ -374,7 +375,7 @@ async def delete(request: ApiRequest, body: DeleteRequest) -> JobResponse:
 @router.post("/delete-filtered", status=202, summary="Delete znodes by name, age or count")
 async def delete_filtered(request: ApiRequest, body: FilteredDeleteRequest) -> JobResponse:
     _check_confirmation(body, body.confirm)
-    await permissions.check(request.auth, "subtree.delete", _validate_non_root_path(body.path), recursive=True)
+    await _check_permissions(request.auth, "subtree.delete-filtered", _validate_non_root_path(body.path))
     if not (body.pattern or body.older_than_seconds or body.keep_newest):
         hint = "Set pattern, older_than_seconds or keep_newest."
         raise RequestError(errors.make_error("bad-request", "The filter is empty.", hint))
@@ -391,7 +392,7 @@ async def delete_filtered(request: ApiRequest, body: FilteredDeleteRequest) -> J
     def create_work(context: JobContext) -> FilteredDeletion:
         return FilteredDeletion(context, body.path, delete_filter)
 
-    return await start_operation(request, "subtree.delete", body, parameters, create_work)
+    return await start_operation(request, "subtree.delete-filtered", body, parameters, create_work)
 
 
 @router.post("/copy", status=202, summary="Copy a subtree")
@@ -404,7 +405,7 @@ async def copy(request: ApiRequest, body: CopyRequest) -> JobResponse:
         validate_path(body.path)
         destination = await _get_remote_subtree(request, body.cluster, body.to)
     user = request.auth if destination is None else destination.user
-    await _check_transfer_permissions(user, "subtree.copy", body.to, body.delete_extra)
+    await _check_permissions(user, "subtree.copy", body.to, body.delete_extra)
     parameters = {**_audit_parameters(body), "delete_extra": body.delete_extra, "include_changes": body.include_changes}
     if destination is not None:
         parameters["cluster"] = _format_cluster(destination.cluster)
@@ -433,12 +434,11 @@ async def copy(request: ApiRequest, body: CopyRequest) -> JobResponse:
     return await start_operation(request, "subtree.copy", body, parameters, create_work, destination=destination)
 
 
-async def _check_transfer_permissions(
-    user: permissions.AnyUser, permission: str, destination: str, delete_extra: bool
-) -> None:
-    await permissions.check(user, permission, validate_path(destination), recursive=True)
+async def _check_permissions(user: permissions.AnyUser, kind: JobKind, path: str, delete_extra: bool = False) -> None:
+    """Raise `RequestError` unless the user may let this kind of job write the subtree at ``path``."""
+    await permissions.check(user, PERMISSIONS_BY_KIND[kind], validate_path(path), recursive=True)
     if delete_extra:
-        await permissions.check(user, "subtree.delete", destination, recursive=True)
+        await permissions.check(user, "subtree.delete", path, recursive=True)
 
 
 @router.post("/move", status=202, summary="Move or rename a subtree")
@@ -446,7 +446,7 @@ async def move(request: ApiRequest, body: MoveRequest) -> JobResponse:
     _check_confirmation(body, body.confirm)
     _check_disjoint(body.path, body.to)
     for path in (body.path, body.to):
-        await permissions.check(request.auth, "subtree.move", _validate_non_root_path(path), recursive=True)
+        await _check_permissions(request.auth, "subtree.move", _validate_non_root_path(path))
     parameters = _audit_parameters(body)
     topmost_parent = await _get_topmost_parent(request.auth, "subtree.move", body.to, body.parents)
 
@@ -459,7 +459,7 @@ async def move(request: ApiRequest, body: MoveRequest) -> JobResponse:
 @router.post("/acl", status=202, summary="Set ACLs recursively")
 async def set_acl(request: ApiRequest, body: RecursiveAclRequest) -> JobResponse:
     _check_confirmation(body, body.confirm)
-    await permissions.check(request.auth, "subtree.acl", validate_path(body.path), recursive=True)
+    await _check_permissions(request.auth, "subtree.acl", body.path)
     entries = parse_acl(body.acl)
     # The job reports how many znodes already had these entries. That reveals whether a password is correct, so count
     # each password against the rate limit for guesses.
@@ -512,14 +512,14 @@ async def import_(
     Send the file with `dry_run` first, and then again with that job's ID as `dry_run_id`.
     """
     if path is None:
-        await permissions.require_anywhere(request.auth, "subtree.import")
+        await permissions.require_anywhere(request.auth, PERMISSIONS_BY_KIND["subtree.import"])
     else:
-        await _check_transfer_permissions(request.auth, "subtree.import", path, delete_extra)
+        await _check_permissions(request.auth, "subtree.import", path, delete_extra)
     async with import_uploads.receive(request) as upload:
         source = FileSource(upload.file, acl=acl)
         if path is None:
             path = await _get_original_path(source)
-            await _check_transfer_permissions(request.auth, "subtree.import", path, delete_extra)
+            await _check_permissions(request.auth, "subtree.import", path, delete_extra)
         rules = TransferRules(existing, ephemerals, acl, fallback_acl, existing_acls, expose_data)
         parameters = {
             "path": path,
@@ -577,14 +577,13 @@ async def upload_zip(
 
     Send the file with `dry_run` first, and then again with that job's ID as `dry_run_id`.
     """
-    await _check_transfer_permissions(request.auth, "subtree.import", path, delete_extra)
+    await _check_permissions(request.auth, "subtree.upload", path, delete_extra)
     if delete_extra:
         _validate_non_root_path(path)
-    topmost_parent = await find_topmost_creatable(request.auth, "subtree.import", path)
+    topmost_parent = await _get_topmost_parent(request.auth, "subtree.upload", path, parents=True)
     async with import_uploads.receive(request) as upload:
         parameters = {
             "path": path,
-            "format": "zip",
             "directory": directory,
             "fallback_acl": fallback_acl,
             "delete_extra": delete_extra,
@@ -604,7 +603,7 @@ async def upload_zip(
         body = JobRequest(
             path=path, dry_run=dry_run, dry_run_id=dry_run_id, list_all=list_all, skip_acl_recording=skip_acl_recording
         )
-        return await start_operation(request, "subtree.import", body, parameters, create_work)
+        return await start_operation(request, "subtree.upload", body, parameters, create_work)
 
 
 @router.post("/restore", status=202, summary="Restore a subtree from the history")
@@ -612,7 +611,7 @@ async def restore(request: ApiRequest, body: RestoreRequest) -> JobResponse:
     """Like an import of `GET /api/export?before=`, but it also reads the archive, and deletes only newer znodes."""
     await permissions.check(request.auth, "subtree.export", validate_path(body.path))
     to = validate_path(body.to or body.path)
-    await _check_transfer_permissions(request.auth, "subtree.import", to, body.delete_extra)
+    await _check_permissions(request.auth, "subtree.restore", to, body.delete_extra)
     for path in body.exclude:
         if not prefixes.covers(to, validate_path(path)):
             message = f"The excluded znode {path} is not in {to}."
@@ -647,7 +646,7 @@ async def restore(request: ApiRequest, body: RestoreRequest) -> JobResponse:
 
     parameters["before"] = before
     return await start_operation(
-        request, "subtree.import", body, parameters, create_work, path=to, audited=not body.dry_run
+        request, "subtree.restore", body, parameters, create_work, path=to, audited=not body.dry_run
     )
 
 
@@ -719,7 +718,9 @@ async def diff_file(request: ApiRequest, path: ZnodePath, list_all: bool = False
             return SubtreeDiff(context, left, right)
 
         parameters = {"left": path, **upload.audit_parameters}
-        return await start_job(request, "subtree.diff", path, parameters, create_work, audited=False, list_all=list_all)
+        return await start_job(
+            request, "subtree.diff-file", path, parameters, create_work, audited=False, list_all=list_all
+        )
 
 
 @router.post("/diff-history", status=202, summary="Diff a subtree between two points in time", needs_cluster=False)
@@ -733,7 +734,7 @@ async def diff_history(request: ApiRequest, body: HistoryDiffRequest) -> JobResp
     def create_work(context: JobContext) -> HistoryDiff:
         return HistoryDiff(context, body.path, body.since, body.until, status.stale_since)
 
-    return await start_job(request, "subtree.diff", body.path, parameters, create_work, audited=False)
+    return await start_job(request, "subtree.diff-history", body.path, parameters, create_work, audited=False)
 
 
 async def _unmask_digests(request: ApiRequest, path: str, entries: list[AclEntry]) -> list[AclEntry]:
@@ -759,9 +760,9 @@ def _audit_parameters(body: DestinationRequest) -> dict[str, Any]:
     return {"path": body.path, "to": body.to, **msgspec.structs.asdict(body.rules), "parents": body.parents}
 
 
-async def _get_topmost_parent(user: permissions.AnyUser, permission: str, path: str, parents: bool) -> str | None:
+async def _get_topmost_parent(user: permissions.AnyUser, kind: JobKind, path: str, parents: bool) -> str | None:
     """Return the topmost ancestor that the job is allowed to create, or None if ``parents`` is false."""
-    return await find_topmost_creatable(user, permission, path) if parents else None
+    return await find_topmost_creatable(user, PERMISSIONS_BY_KIND[kind], path) if parents else None
 
 
 @dataclass(frozen=True)
@@ -869,23 +870,23 @@ async def get_values(
     """`row` is an index into `report.differences`. For a diff, repeat its `cluster`."""
     job = await _get_visible_job(request, id)
     report = job.report or {}
-    has_values = job.user == request.auth.get_username() and (job.kind == "subtree.diff" or "summary" in report)
-    if not has_values or row >= len(report.get("differences", ())):
+    has_values = job.kind in DIFF_KINDS or (job.kind in TRANSFER_KINDS and "plan" in report)
+    if job.user != request.auth.get_username() or not has_values or row >= len(report.get("differences", ())):
         message = "This is not a row of your own diff, or of your dry run of a copy, move, import, upload or restore."
         raise RequestError(errors.make_error("bad-request", message))
     difference = report["differences"][row]
     parameters = job.parameters
     client = other_client = BridgeClient(actions.get_hub(request))
     if "cluster" in parameters:  # The parameters do not name a private cluster.
-        name = report["plan"]["request"]["parameters"]["cluster"] if "plan" in report else cluster
+        name = report["plan"]["request"]["parameters"]["cluster"] if job.kind == "subtree.copy" else cluster
         other_client = (await _get_remote_subtree(request, name, "/")).connect()
-    if "from" in parameters:
+    if job.kind == "subtree.diff-history":
         path = join_path(job.path, difference["path"])
         return await row_values.read_history_diff_values(client, path, parameters["from"], parameters["to"])
-    if job.kind == "subtree.diff":
-        right = Side(other_client, parameters["right"]) if "right" in parameters else None
+    if job.kind in DIFF_KINDS:
+        right = Side(other_client, parameters["right"]) if job.kind == "subtree.diff" else None
         return await row_values.read_diff_values(difference, Side(client, job.path), right)
-    source = None if "sha256" in parameters else Side(client, parameters["path"])
+    source = None if job.kind in ("subtree.import", "subtree.upload") else Side(client, parameters["path"])
     target = Side(other_client, parameters.get("to") or job.path)
     return await row_values.read_plan_values(report, difference, target, source)
 
@@ -913,7 +914,10 @@ async def cancel(request: ApiRequest, id: JobId) -> JobResponse:
     if not (
         job.user == request.auth.get_username()
         or await permissions.allows(request.auth, "users.manage")
-        or await permissions.allows(request.auth, job.kind, job.path)
+        or (
+            job.kind not in DIFF_KINDS
+            and await permissions.allows(request.auth, PERMISSIONS_BY_KIND[job.kind], job.path)
+        )
     ):
         raise RequestError(
             errors.make_error(
@@ -975,7 +979,7 @@ WorkFactory = Callable[[JobContext], JobWork]
 
 async def start_operation(
     request: ApiRequest,
-    kind: str,
+    kind: JobKind,
     body: JobRequest,
     parameters: dict[str, Any],
     create_operation: Callable[[JobContext], SubtreeOperation],
@@ -1011,7 +1015,7 @@ async def start_operation(
     def create_work(context: JobContext) -> SubtreeOperation:
         context.approved = approved
         context.skips_acl_recording = body.skip_acl_recording
-        context.request = _describe_request(request, body)
+        context.request = _describe_request(request, kind, body)
         return create_operation(context)
 
     return await start_job(
@@ -1026,8 +1030,8 @@ async def start_operation(
     )
 
 
-def _describe_request(request: ApiRequest, body: JobRequest) -> dict[str, Any]:
-    endpoint = f"/api/jobs/{request.path.rpartition('/')[2]}"
+def _describe_request(request: ApiRequest, kind: JobKind, body: JobRequest) -> dict[str, Any]:
+    endpoint = f"/api/jobs/{kind.removeprefix('subtree.')}"
     parameters = request.GET.dict() if endpoint in settings.UPLOADS else msgspec.to_builtins(body)
     parameters.pop("dry_run", None)
     parameters.pop("skip_acl_recording", None)  # The request that applies the plan decides this.
@@ -1065,7 +1069,7 @@ async def _get_dry_run(request: ApiRequest, id: str) -> models.Job:
 
 async def start_job(
     request: ApiRequest,
-    kind: str,
+    kind: JobKind,
     path: str,
     parameters: dict[str, Any],
     create_work: WorkFactory,
@@ -1102,7 +1106,7 @@ async def start_job(
 
 async def _start_job(
     request: ApiRequest,
-    kind: str,
+    kind: JobKind,
     path: str,
     parameters: dict[str, Any],
     create_work: WorkFactory,
@@ -1151,7 +1155,7 @@ def serialize_job(job: models.Job) -> Job:
     has_report = "report" not in job.get_deferred_fields() and job.report
     return Job(
         id=job.pk,
-        kind=job.kind,
+        kind=cast(JobKind, job.kind),
         user=job.user,
         path=job.path,
         parameters=job.parameters,

@@ -38,7 +38,7 @@ def serialize_entry(entry: AuditEntry) -> dict[str, Any]:
         "user": entry.user,
         "api_token": entry.api_token,
         "client_ip": entry.client_ip,
-        "action": entry.operation,
+        "action": entry.action,
         "dry_run": entry.is_dry_run,
         "cluster": entry.cluster,
         "target": entry.target,

@@ -11,8 +11,6 @@ from django.utils import timezone
 
 from dashboard.core.json_encoder import PortableJsonEncoder
 
-RESTORE_ACTION = "subtree.restore"
-
 
 class ImmutableEntryError(TypeError):
     """Raised on an attempt to modify or delete an audit log entry."""
@@ -84,11 +82,6 @@ class AuditEntry(models.Model):
 
     def delete(self, *args: Any, **kwargs: Any) -> NoReturn:
         raise ImmutableEntryError("Audit log entries cannot be deleted.")
-
-    @property
-    def operation(self) -> str:
-        """The action as it is shown. A restore is stored as an import, whose permission it needs."""
-        return RESTORE_ACTION if self.action == "subtree.import" and "before" in self.parameters else self.action
 
     @property
     def cluster_names(self) -> list[str]:

@@ -12,9 +12,10 @@ from django.db.models.fields.json import KT
 from django.db.models.functions import Cast, Coalesce, Left
 from django.utils.dateparse import parse_date, parse_datetime
 
-from dashboard.audit.models import RESTORE_ACTION, AuditEntry
+from dashboard.audit.models import AuditEntry
 from dashboard.core import lab
 from dashboard.core.input_errors import InputError
+from dashboard.core.job_kinds import PERMISSIONS_BY_KIND
 from zkbridge.protocol.calls import COMMANDS, HEALTH_SECURITY, SCENARIO_CONTROL_METHODS, WORKLOAD_METHODS
 
 RESULTS = tuple(AuditEntry.Result.values)
@@ -28,7 +29,7 @@ _LAB_ACTIONS = (
 ACTIONS = (
     *(name for name in lab.list_offered() if name not in ("audit.read", "users.manage", HEALTH_SECURITY)),
     *(_LAB_ACTIONS if settings.HAS_LAB else ()),
-    RESTORE_ACTION,
+    *(kind for kind, permission in PERMISSIONS_BY_KIND.items() if kind != permission),
     "alerts.create",
     "alerts.update",
     "alerts.delete",
@@ -114,10 +115,7 @@ def search(filters: Filters, visibility: Visibility) -> QuerySet[AuditEntry]:
     if filters.action:
         if filters.action not in ACTIONS:
             raise InvalidFilterError(f"Unknown action {filters.action[:40]!r}. Use a name such as znode.set.")
-        is_restore = Q(action="subtree.import", parameters__has_key="before")
-        entries = entries.filter(
-            is_restore if filters.action == RESTORE_ACTION else Q(action=filters.action) & ~is_restore
-        )
+        entries = entries.filter(action=filters.action)
     if filters.path:
         if not filters.path.startswith("/"):
             raise InvalidFilterError("The path must start with '/', for example /app.", field="path")

@@ -31,7 +31,7 @@ def audit(last: int, prune_before: datetime | None) -> None:
     titles = startup.read_served_titles()
     for entry in reversed(AuditEntry.objects.all()[:last]):
         result = f"{entry.result} ({entry.code})" if entry.code else entry.result
-        action = entry.operation + (" (dry run)" if entry.is_dry_run else "")
+        action = entry.action + (" (dry run)" if entry.is_dry_run else "")
         explanation = explain_shared_account(entry.user, entry.api_token)
         user = f"{entry.user} ({explanation})" if explanation else entry.user
         clusters = " to ".join(titles.get(name) or name for name in entry.cluster_names)

@@ -39,6 +39,7 @@ from dashboard.cli.output import (
 from dashboard.cli.report_diffs import ReportDiffs
 from dashboard.cli.reporting import EXIT_PROBLEMS, Progress, escape
 from dashboard.core.ages import format_age
+from dashboard.core.job_kinds import DELETION_KINDS
 from dashboard.jobs.interruption import format_interruption_hint
 from zkbridge import files
 from zkbridge.model.text import format_bytes, format_count, sanitize_name
@@ -169,7 +170,7 @@ def _format_result(job: Json) -> str:
     if message and problem:  # A job whose process was killed still has its progress message, which has no period.
         message = f"{message.removesuffix('.')}."
     result = localize_times(" ".join(filter(None, (message, problem.get("message"), problem.get("hint")))))
-    return restore_offers.name_time_option(result) if "before" in job["parameters"] else result
+    return restore_offers.name_time_option(result) if job["kind"] == "subtree.restore" else result
 
 
 def list_facts(job: Json) -> list[str]:
@@ -311,7 +312,7 @@ def write_differences(job: Json, file: TextIO, limit: int = sys.maxsize, only: s
     counts: Counter[str] = Counter()
     rows = []
     differences = report["differences"]
-    if "restore_point" in report:
+    if job["kind"] == "subtree.restore":
         differences = sorted(differences, key=lambda row: ("frequent" in row, row["status"] in ("delete", "extra")))
     if job["parameters"].get("exclude_frequent") and not (options.get_flags().diff or is_json()):
         differences = [row for row in differences if "frequent" not in row]
@@ -349,8 +350,7 @@ def list_jobs() -> None:
             job["id"],
             format_time(job["started_at"]),
             job["user"],
-            ("subtree.restore" if "before" in job["parameters"] else job["kind"])
-            + (" (dry run)" if job["parameters"].get("dry_run") else ""),
+            job["kind"] + (" (dry run)" if job["parameters"].get("dry_run") else ""),
             job["path"],
             job["state"],
             _format_result(job),
@@ -394,7 +394,7 @@ def apply_job(job_id: str, file: BinaryIO | None) -> None:
                 entry["password"] = click.prompt(escape(f"Password of {entry['user']}"), hide_input=True, err=True)
         return run(api, plan["endpoint"].removeprefix("/api/jobs"), request, file)
 
-    if dry_run["kind"] == "subtree.delete":
+    if dry_run["kind"] in DELETION_KINDS:
         warn_if_user_cannot_restore(api, dry_run["path"])
     target = Znode(plan["parameters"].get("cluster") or api.cluster, dry_run["path"])
     _review(api, dry_run, target, ReportDiffs(api, dry_run, file), apply)

@@ -15,6 +15,7 @@ import msgspec
 from dashboard.cli.api import Api, ApiError, Json
 from dashboard.cli.options import get_flags
 from dashboard.cli.output import diff_values, format_acl, is_json, write
+from dashboard.core.job_kinds import DIFF_KINDS, TRANSFER_KINDS
 from zkbridge.model.text import format_count
 
 # What a terminal gets without --diff.
@@ -69,10 +70,11 @@ class ReportDiffs:
 
     def _list_rows(self) -> dict[int, Json]:
         report = self._job["report"]
-        has_values = "summary" in report or self._job["kind"] == "subtree.diff"
+        is_transfer = self._job["kind"] in TRANSFER_KINDS
+        has_values = is_transfer or self._job["kind"] in DIFF_KINDS
         rows = enumerate(report["differences"] if has_values else ())
         # In a dry run, a znode is "different" if it is kept. Its diff would read like a change.
-        omitted = (*_UNCOMPARED_STATUSES, "different") if "summary" in report else _UNCOMPARED_STATUSES
+        omitted = (*_UNCOMPARED_STATUSES, "different") if is_transfer else _UNCOMPARED_STATUSES
         return {index: row for index, row in rows if row["status"] not in omitted}
 
     def _format_new(self, rows: dict[int, Json]) -> Iterator[list[str]]:
@@ -142,7 +144,7 @@ class ReportDiffs:
                 side: Json = {"data": base64.b64encode(item.data or b"")}
                 sides[item.path] = side
                 side["missing_reason"] = "unreadable" if item.unreadable else ""
-                if self._job["kind"] == "subtree.diff":  # A dry run has decided on the ACL.
+                if self._job["kind"] == "subtree.diff-file":  # A dry run has decided on the ACL.
                     acl = () if is_unknown_acl(item.acl) else item.acl or ()
                     side["acl"] = msgspec.to_builtins(list(map(mask_digest, acl)))
         return sides

@@ -247,7 +247,7 @@ def ask_for_new_plan(job: Json) -> Json:
 def write_continuation(api: Api, job: Json) -> None:
     """Say how to continue after a job has stopped early, if it is a restore."""
     parameters = job["parameters"]
-    if "before" not in parameters:
+    if job["kind"] != "subtree.restore":
         return
     if parameters["dry_run"]:
         write_alternatives(api, job)

@@ -21,8 +21,7 @@ class Job(models.Model):
         UNKNOWN = "unknown"
 
     id = models.UUIDField(primary_key=True, default=uuid.uuid4)
-    # The type of job, such as "subtree.delete". This is also the name of the permission that the job requires.
-    # Only "subtree.diff" requires no permission.
+    # A `dashboard.core.job_kinds.JobKind`.
     kind = models.CharField(max_length=40)
     user = models.CharField(max_length=150)
     cluster = models.CharField(max_length=60, blank=True)

@@ -23,6 +23,7 @@ from dashboard.audit import audit_log
 from dashboard.audit.models import AuditEntry, ImmutableEntryError
 from dashboard.core.clusters import reconfigured_at
 from dashboard.core.errors import RequestError
+from dashboard.core.job_kinds import DIFF_KINDS
 from dashboard.jobs.context import Outcome
 from dashboard.jobs.interruption import format_interruption_hint
 from dashboard.jobs.models import Job, PlanPage
@@ -123,8 +124,8 @@ def _delete_old_jobs(cluster: str) -> None:
     PlanPage.objects.filter(job__ended_at__lt=timezone.now() - timedelta(minutes=PLAN_EXPIRY_MINUTES)).delete()
     finished = Job.objects.filter(cluster=cluster, ended_at__isnull=False).order_by("-ended_at")
     for jobs, limit in (
-        (finished.filter(kind="subtree.diff"), MAX_RETAINED_DIFFS),
-        (finished.exclude(kind="subtree.diff"), MAX_RETAINED_OTHER_JOBS),
+        (finished.filter(kind__in=DIFF_KINDS), MAX_RETAINED_DIFFS),
+        (finished.exclude(kind__in=DIFF_KINDS), MAX_RETAINED_OTHER_JOBS),
     ):
         # Leave room for the new job.
         Job.objects.filter(pk__in=jobs.values("pk")[limit - 1 :]).only("pk").delete()

@@ -56,7 +56,7 @@ export class ApplyDialog extends Dialog {
       <p>${dryRun.message}</p>
       ${renderWriteWarnings([dryRun])}
       ${note("plain", `This dry run expires at ${formatExactTime(plan.expires_at, this.view.serverNow)}.`)}
-      ${dryRun.kind === "subtree.delete" ? this.backup.render() : nothing}
+      ${dryRun.kind === "subtree.acl" ? nothing : this.backup.render()}
       ${this.aclEntries.map((entry, index) => this.renderPassword(entry, index))}
       ${
         this.needsConfirmation

@@ -52,8 +52,7 @@ export type Comparison =
   | { kind: "two-times"; left: DiffSide; right: DiffSide; isDeletedNow: boolean };
 
 /**
- * Loads both values of a znode for which a background job has reported a difference. The job's parameters and its
- * uploaded file determine the kind of comparison.
+ * Loads both values of a znode for which a background job has reported a difference.
  */
 export async function loadComparison(services: Services, job: Job, difference: Difference): Promise<Comparison> {
   const { api } = services;
@@ -72,8 +71,11 @@ export async function loadComparison(services: Services, job: Job, difference: D
     const [left, right] = await Promise.all([loadingLive, loadFileSide(file, path, relativePath, mustExistInFile)]);
     return { kind: "export-file", left, right };
   }
-  if (typeof rightRoot === "string") {
-    const [left, right] = await Promise.all([loadingLive, loadLiveSide(api, resolvePath(rightRoot, relativePath))]);
+  if (job.kind === "subtree.diff") {
+    const [left, right] = await Promise.all([
+      loadingLive,
+      loadLiveSide(api, resolvePath(String(rightRoot), relativePath)),
+    ]);
     return { kind: "two-subtrees", left, right };
   }
   const [live, earlier, later] = await Promise.all([
@@ -102,7 +104,7 @@ async function loadFromTwoClusters(api: ApiClient, job: Job, row: Difference, cl
 export function resolveDifferencePath(job: Job, { path, status, source }: Difference): string | null {
   const { to: destinationRoot, right: rightRoot } = job.parameters;
   // A diff compares a left and a right side. The right side has no root if it is an uploaded file.
-  if (status === "only-right") return typeof rightRoot === "string" ? resolvePath(rightRoot, path) : null;
+  if (status === "only-right") return job.kind === "subtree.diff" ? resolvePath(String(rightRoot), path) : null;
   // A job without a destination works on the subtree at `job.path`.
   if (typeof destinationRoot !== "string") return resolvePath(job.path, path);
   // The paths in the report of a copy or move are under the destination. The exceptions are the znodes that a move

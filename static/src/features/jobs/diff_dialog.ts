@@ -193,11 +193,10 @@ export class DiffDialog extends Dialog {
 /** Returns the buttons that the dialog of a finished diff job offers as next steps. `path` is the compared subtree. */
 function getDiffFollowUps(services: Services, path: string, job: Job): FollowUp[] {
   if (job.state !== "done" || "cluster" in job.parameters) return [];
-  const { from, to, left, right } = job.parameters;
-  const isHistoryDiff = typeof from === "number" && typeof to === "number";
-  if (isHistoryDiff) return getHistoryFollowUps(services, path, { from, to });
-  const isSubtreeDiff = typeof left === "string" && typeof right === "string";
-  if (isSubtreeDiff) return getCopyFollowUps(services, job, { left, right });
+  const { from, to, right } = job.parameters;
+  if (job.kind === "subtree.diff-history")
+    return getHistoryFollowUps(services, path, { from: Number(from), to: Number(to) });
+  if (job.kind === "subtree.diff") return getCopyFollowUps(services, job, { left: path, right: String(right) });
   // A diff with an export file has no next steps.
   return [];
 }

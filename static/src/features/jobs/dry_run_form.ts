@@ -10,7 +10,7 @@ import { textField, type TextFieldOptions } from "../../ui/form_fields";
 import { ZnodeSubscription } from "../../ui/topic_controller";
 import { renderWriteWarning } from "../../ui/write_warning";
 import { type FollowUp, JobDialog } from "./job_dialog";
-import { isDryRun, isRename, isRestore } from "./job_summary";
+import { isDryRun, isRename } from "./job_summary";
 
 interface DestinationOptions {
   initialPath: string;
@@ -142,7 +142,7 @@ export function describeApplyButton(job: Job): Omit<FollowUp, "onClick"> | null 
   const variant = overwrite + deleteCount > 0 ? "danger" : "main";
   if (job.kind === "subtree.move") return { label: isRename(job) ? "Rename" : "Move", variant: "danger" };
   if (job.kind === "subtree.acl") return { label: `Change ${pluralize(overwrite, "ACL")}`, variant };
-  if (isRestore(job) && create + overwrite) {
+  if (job.kind === "subtree.restore" && create + overwrite) {
     const restored = create + overwrite;
     const both = `Restore ${formatCount(restored)}, delete ${formatCount(deleteCount)}`;
     return { label: deleteCount ? both : `Restore ${pluralize(restored, "znode")}`, variant };

@@ -14,6 +14,7 @@ import "./job_report";
 import type { JobReport } from "./job_report";
 import {
   getClusterTitles,
+  isDiff,
   isRename,
   isUneventful,
   jobTitle,
@@ -179,22 +180,18 @@ function renderFollowUp({ label, variant, onClick }: FollowUp): TemplateResult {
   return html`<button type="button" class="btn-${variant}" @click=${onClick}>${label}</button>`;
 }
 
-/** Renders the title and what the job works on. The two kinds of diff are recognized by their parameters. */
+/** Renders the title and what the job works on. */
 function renderHeading(job: Job, [ownCluster, otherCluster]: readonly [string, string]): TemplateResult {
-  const { left, right, from, to } = job.parameters;
-  // A history diff compares one subtree at the times `from` and `to`.
-  const isHistoryDiff = typeof from === "number";
-  if (isHistoryDiff) {
-    const [start, end] = [from, Number(to)].map((timeMs) => formatExactTime(timeMs, Date.now()));
+  const { right, from, to } = job.parameters;
+  if (job.kind === "subtree.diff-history") {
+    const [start, end] = [from, to].map((timeMs) => formatExactTime(Number(timeMs), Date.now()));
     return html`${pathHeading(jobVerb(job), job.path)}
       <p class="dialog-subject">From ${start} to ${end}</p>`;
   }
-  // Any other diff compares the subtree `left` with the subtree `right`, or else with an uploaded export file.
-  const isSubtreeDiff = typeof left === "string";
-  if (isSubtreeDiff) {
-    const rightSide = typeof right === "string" ? renderZnodePath(right) : "export file";
+  if (isDiff(job)) {
+    const rightSide = job.kind === "subtree.diff" ? renderZnodePath(String(right)) : "export file";
     return html`<h2 id="dialog-title">${jobVerb(job)}</h2>
-      <p class="dialog-subject">Left: ${renderZnodePath(left)}${ownCluster && ` on ${ownCluster}`}</p>
+      <p class="dialog-subject">Left: ${renderZnodePath(job.path)}${ownCluster && ` on ${ownCluster}`}</p>
       <p class="dialog-subject">Right: ${rightSide}${otherCluster && ` on ${otherCluster}`}</p>`;
   }
   return pathHeading(jobVerb(job), job.path, otherCluster && ` to ${otherCluster}`);

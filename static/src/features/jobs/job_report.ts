@@ -11,7 +11,7 @@ import { MISSING_VALUE_LABELS } from "../../format/znode_labels";
 import { AppComponent } from "../../ui/app_component";
 import { styles } from "../../ui/styles_directive";
 import { resolveDifferencePath } from "./comparison";
-import { formatWriteTimes, isDryRun } from "./job_summary";
+import { formatWriteTimes, isDiff, isDryRun } from "./job_summary";
 import "./value_diff";
 import type { WriteNotice } from "./value_diff";
 import "./job_report.css";
@@ -223,7 +223,7 @@ export class JobReport extends AppComponent {
     if (!matches.length) return nothing;
     // In a restore, clearing a row's checkbox changes its status. Do not group such rows by status, or the row would
     // jump to another section under the user's pointer.
-    const isRestoreReview = this.selection && this.job.report?.restore_point;
+    const isRestoreReview = this.selection && this.job.kind === "subtree.restore";
     const staysInPlace = isRestoreReview && matches.length <= INITIAL_ROW_COUNT;
     const sections = (staysInPlace ? splitByRelevance(matches) : splitIntoSections(matches)).map((rows) =>
       this.showsAllRows ? rows : rows.slice(0, INITIAL_ROW_COUNT),
@@ -324,18 +324,13 @@ export class JobReport extends AppComponent {
 
   /** Whether the page can load both sides of a difference. */
   private get canCompareValues(): boolean {
-    const { id, kind, parameters } = this.job;
+    const { id, kind } = this.job;
     // A job does not name a private cluster, and the page remembers that name only until it is reloaded.
     const otherCluster = this.services.jobs.getOtherCluster(this.job);
     const isOtherKnown = !otherCluster || this.view.clusters.some(({ name }) => name === otherCluster);
-    if (kind !== "subtree.diff" || !isOtherKnown) return false;
-
-    const comparesTwoSubtrees = typeof parameters["right"] === "string";
-    const comparesTwoTimes = typeof parameters["from"] === "number";
-    if (comparesTwoSubtrees || comparesTwoTimes) return true;
-
-    // The other side is an uploaded file, which the page keeps only until it is reloaded.
-    return this.services.jobs.uploads.has(id);
+    if (!isDiff(this.job) || !isOtherKnown) return false;
+    // The page keeps an uploaded file only until it is reloaded.
+    return kind !== "subtree.diff-file" || this.services.jobs.uploads.has(id);
   }
 
   private readonly addWriteNotice = (notice: WriteNotice): void => {

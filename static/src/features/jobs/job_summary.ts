@@ -13,13 +13,18 @@ import { styles } from "../../ui/styles_directive";
 import { renderWarningText } from "../../ui/write_warning";
 import "./jobs.css";
 
-const VERBS: Record<string, string> = {
+const VERBS: Record<Job["kind"], string> = {
   "subtree.delete": "Delete",
+  "subtree.delete-filtered": "Delete by filter under",
   "subtree.copy": "Copy",
   "subtree.move": "Move",
   "subtree.acl": "Set ACLs under",
   "subtree.import": "Import into",
+  "subtree.upload": "Upload to",
+  "subtree.restore": "Restore",
   "subtree.diff": "Diff",
+  "subtree.diff-file": "Diff",
+  "subtree.diff-history": "Diff",
 };
 
 /** Returns a title such as "Delete /config". */
@@ -28,11 +33,7 @@ export function jobTitle(job: Job): string {
 }
 
 export function operationVerb(job: Job): string {
-  if (isRename(job)) return "Rename";
-  if (isRestore(job)) return "Restore";
-  if (isZipUpload(job)) return "Upload to";
-  if (isFilteredDelete(job)) return "Delete by filter under";
-  return VERBS[job.kind] ?? job.kind;
+  return isRename(job) ? "Rename" : VERBS[job.kind];
 }
 
 export function jobVerb(job: Job): string {
@@ -49,18 +50,13 @@ export function isRename({ kind, path, parameters: { to } }: Job): boolean {
   return kind === "subtree.move" && typeof to === "string" && parentOf(to) === parentOf(path);
 }
 
-/** A restore is an import from the history. Its `before` parameter identifies the first change that it undoes. */
-export function isRestore(job: Job): boolean {
-  return "before" in job.parameters;
+export function isDiff({ kind }: Job): boolean {
+  return kind === "subtree.diff" || kind === "subtree.diff-file" || kind === "subtree.diff-history";
 }
 
-function isFilteredDelete(job: Job): boolean {
-  return "pattern" in job.parameters;
-}
-
-/** Whether the job imports a zip, as opposed to an export file. */
-function isZipUpload(job: Job): boolean {
-  return job.parameters["format"] === "zip";
+/** A transfer writes the znodes of a source to a destination. */
+export function isTransfer({ kind }: Job): boolean {
+  return ["subtree.copy", "subtree.move", "subtree.import", "subtree.upload", "subtree.restore"].includes(kind);
 }
 
 /** Returns the titles of the page's cluster and of the cluster `otherName`, or two empty strings if that is "". */
@@ -98,12 +94,10 @@ export function isUneventful(job: Job): boolean {
   return isExact && (endedAt ?? Infinity) - startedAt <= QUICK_JOB_MS;
 }
 
-/** Returns the root of the subtree that a completed copy, move or import has written, or null. */
+/** Returns the root of the subtree that a completed transfer has written, or null. */
 export function writtenRoot(job: Job): string | null {
-  if (job.state !== "done" || isDryRun(job)) return null;
-  if (job.kind === "subtree.import") return job.path;
-  const { to } = job.parameters;
-  return (job.kind === "subtree.copy" || job.kind === "subtree.move") && typeof to === "string" ? to : null;
+  if (job.state !== "done" || isDryRun(job) || !isTransfer(job)) return null;
+  return String(job.parameters["to"] ?? job.path);
 }
 
 const STATE_LABELS: Record<Job["state"], string> = {

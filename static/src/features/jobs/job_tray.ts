@@ -10,7 +10,7 @@ import { icon } from "../../ui/icons";
 import { ApplyDialog } from "./apply_dialog";
 import { describeApplyButton } from "./dry_run_form";
 import { type FollowUp, JobDialog } from "./job_dialog";
-import { isDryRun, jobTitle, renderJobProgress, renderJobStatus } from "./job_summary";
+import { isDryRun, isTransfer, jobTitle, renderJobProgress, renderJobStatus } from "./job_summary";
 import { ReviewDialog } from "./review_dialog";
 import "./job_tray.css";
 
@@ -76,7 +76,7 @@ export class JobTray extends AppComponent {
 
   private readonly getFollowUps = (job: Job): FollowUp[] => {
     const { plan } = job;
-    if (plan && job.report?.summary && plan.expires_at >= this.view.serverNow)
+    if (plan && isTransfer(job) && plan.expires_at >= this.view.serverNow)
       return [{ label: "Review…", variant: "main", onClick: () => void this.open(job) }];
     const button = describeApplyButton(job);
     if (!plan || !button || plan.expires_at < this.view.serverNow) return [];

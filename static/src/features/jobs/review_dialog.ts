@@ -22,6 +22,7 @@ import type { JobReport, RowSelection } from "./job_report";
 import {
   getClusterTitles,
   getJobError,
+  isTransfer,
   localizeTimes,
   renderCounterWarning,
   renderJobProgress,
@@ -127,15 +128,18 @@ export class ReviewDialog extends Dialog {
    * belongs to an operation without a review, such as a deletion.
    */
   static resume(dryRun: Job, file: File | undefined): ReviewDialog | null {
-    const { plan, report } = dryRun;
-    if (!plan || !report?.summary) return null;
+    const { plan } = dryRun;
+    if (!plan || !isTransfer(dryRun)) return null;
     // The parameters of an upload were sent in a query string, so the plan has them as strings. Take their typed values
     // from the job instead.
     const entries = Object.entries(plan.parameters)
       .filter(([name]) => name !== "dry_run_id")
       .map(([name, value]) => [name, plan.needs_file ? (dryRun.parameters[name] ?? value) : value]);
     const parameters = { path: dryRun.path, ...Object.fromEntries(entries) } as PlanParameters;
-    return new ReviewDialog(plan.endpoint.split("/").at(-1) as Operation, parameters, { dryRun, file: file ?? null });
+    return new ReviewDialog(dryRun.kind.replace("subtree.", "") as Operation, parameters, {
+      dryRun,
+      file: file ?? null,
+    });
   }
 
   override get targetCluster(): string {

@@ -108,13 +108,13 @@ export class ReviewValues extends AppComponent {
     const { file, job, difference } = this;
     if (!file) return { error: "To see this value, choose the file." };
     const { directory } = job.parameters;
-    if (typeof directory !== "string") {
+    if (job.kind !== "subtree.upload") {
       const { data, error } = await loadFileSide(file, difference.path, difference.path, true);
       return { data, error };
     }
     try {
       const { findZippedZnode } = await import("./zip_reader");
-      return { data: (await findZippedZnode(file, `${directory}/${difference.path}`)) ?? new Uint8Array() };
+      return { data: (await findZippedZnode(file, `${String(directory)}/${difference.path}`)) ?? new Uint8Array() };
     } catch {
       return { error: "The browser cannot read this file from the zip." };
     }

@@ -24,7 +24,7 @@ async function openRestoreDialog(deletion = change(1, { kind: "deleted" })) {
     const request = body as RestoreRequest;
     requests.push(request);
     return {
-      job: createJob({ id: `job-${requests.length}`, parameters: { before: "" }, report: buildReport(request) }),
+      job: createJob({ id: `job-${requests.length}`, kind: "subtree.restore", report: buildReport(request) }),
     };
   });
   await page.click("Restore to before this…");
@@ -109,7 +109,7 @@ it("asks separately before it widens an ACL and before it exposes data", async (
     const statusIfKept = request.expose_data ? "overwrite" : "exposed";
     const status = request.existing_acls === "keep" ? statusIfKept : "wider-acl";
     const report = { counts: { create: 1, [status]: 1 }, differences: [], truncated: false };
-    return { job: createJob({ id: status, parameters: { before: "" }, report }) };
+    return { job: createJob({ id: status, kind: "subtree.restore", report }) };
   });
   page.fakeTree.create("/app");
   await waitFor(() => expect(page.text(".dialog")).toContain("may grant more"));

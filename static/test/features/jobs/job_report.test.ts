@@ -12,7 +12,7 @@ describe("resolveDifferencePath", () => {
     resolveDifferencePath(createJob({ path: "/a", ...job }), { path, status });
 
   it("resolves a path against the side on which the znode exists", () => {
-    const diff = { parameters: { left: "/a", right: "/b/c" } };
+    const diff = { kind: "subtree.diff" as const, parameters: { left: "/a", right: "/b/c" } };
     expect(resolve(diff, "x/y", "differs")).toBe("/a/x/y");
     expect(resolve(diff, "x", "only-right")).toBe("/b/c/x");
     expect(resolve(diff, "", "only-left")).toBe("/a");
@@ -20,7 +20,7 @@ describe("resolveDifferencePath", () => {
   });
 
   it("returns null for a znode that exists only in an uploaded file", () => {
-    const diffWithFile = { parameters: { name: "export.ndjson" } };
+    const diffWithFile = { kind: "subtree.diff-file" as const };
     expect(resolve(diffWithFile, "x", "only-right")).toBeNull();
   });
 

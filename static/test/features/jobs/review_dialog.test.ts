@@ -15,7 +15,9 @@ async function openRestoreDialog(fields: Partial<Report>, values: object = { old
   const page = await OperatorPage.create(({ pathname, body }) => {
     if (pathname.endsWith("/values")) return values;
     if (pathname !== "/api/jobs/restore") return undefined;
-    return { job: createJob({ id: `job-${requests.push(body)}`, path: "/parent/deleted", report }) };
+    return {
+      job: createJob({ id: `job-${requests.push(body)}`, kind: "subtree.restore", path: "/parent/deleted", report }),
+    };
   });
   page.fakeTree.add("/parent");
   await page.open(new ReviewDialog("restore", { path: "/parent/deleted" }));
@@ -138,7 +140,7 @@ it("offers the earlier changes of a busy subtree that has no recent burst", asyn
   const report = { counts: {}, differences: [], truncated: false, next_bursts: "ff-0" };
   const page = await OperatorPage.create(({ pathname, body }) => {
     if (pathname !== "/api/jobs/restore") return undefined;
-    return { job: createJob({ id: `job-${requests.push(body)}`, state: "failed", report }) };
+    return { job: createJob({ id: `job-${requests.push(body)}`, kind: "subtree.restore", state: "failed", report }) };
   });
   page.fakeTree.add("/parent");
   await page.open(new ReviewDialog("restore", { path: "/parent/busy" }));

@@ -1,5 +1,6 @@
 // Tests the diff and the review of a copy that involve a second cluster, which is private.
 import { expect, it } from "vitest";
+import type { Job } from "../../../src/api/endpoints";
 import { DiffDialog, ReviewDialog } from "../../../src/features/jobs";
 import { waitFor } from "../../support/clock";
 import { createJob, OperatorPage } from "./support";
@@ -14,7 +15,7 @@ async function openPage(status: string, right: object = {}): Promise<OperatorPag
     if (method !== "POST") return undefined;
     const parameters = { ...(body as object), cluster: "a private cluster" };
     const report = { counts: { [status]: 2 }, differences, truncated: false };
-    return { job: createJob({ kind: pathname.replace("/api/jobs/", "subtree."), parameters, report }) };
+    return { job: createJob({ kind: pathname.replace("/api/jobs/", "subtree.") as Job["kind"], parameters, report }) };
   });
   const clusters = [
     { name: "prod", title: "Production", label: "", health: "healthy", isCurrent: true },

@@ -8,7 +8,8 @@ import { createDiffJob, openDiff, type Znodes } from "./fake_diff_api";
 function createFileDiffJob(id: string): Job {
   return {
     ...createDiffJob(id, {}),
-    parameters: { left: "/a" }, // A diff against another path would also have `right`.
+    kind: "subtree.diff-file",
+    parameters: { left: "/a" },
     report: {
       counts: { differs: 1 },
       differences: [{ path: "x", status: "differs", differs: ["data"] }],
@@ -73,6 +74,7 @@ it("offers to revert an existing znode and to restore a deleted one", async () =
   });
   const job = {
     ...createDiffJob("history-diff", znodes),
+    kind: "subtree.diff-history" as const,
     parameters: { left: "/a", from: beforeDeletion, to: afterDeletion },
   };
   job.report!.differences = [

@@ -5,6 +5,7 @@ import { createJob, OperatorPage, respond } from "../jobs/support";
 /** Opens the dialog. Its dry run finds 5 znodes. The history could restore the data of 4 of them, but no ACLs. */
 async function openDialog(): Promise<OperatorPage> {
   const job = createJob({
+    kind: "subtree.delete-filtered",
     parameters: { pattern: "", dry_run: true },
     report: {
       counts: { delete: 5 },

@@ -92,7 +92,7 @@ async def test_filtered_delete_requires_a_matching_dry_run_by_the_same_user(
     job = await run_job(operator, DELETE_URL, request)
     assert hub.list_subtree("/a") == ["/a", "/a/file"]
     entry = await AuditEntry.objects.alatest("id")
-    assert (entry.action, entry.target, entry.result) == ("subtree.delete", "/a", "ok")
+    assert (entry.action, entry.target, entry.result) == ("subtree.delete-filtered", "/a", "ok")
     assert (entry.parameters["pattern"], entry.parameters["dry_run_id"]) == ("old-*", dry_run["id"])
     assert problem(await operator.post(DELETE_URL, request | {"dry_run_id": job["id"]})) == "bad-request"
 
@@ -180,7 +180,7 @@ async def test_upload_that_deletes_extra_znodes_requires_a_dry_run_of_the_same_z
     job = await wait_for_job(operator, (await upload(operator, query)).json()["job"]["id"])
     assert (job["state"], nonzero_counts(job["report"])) == ("done", {"overwrite": 1, "same": 1, "delete": 1})
     entry = await AuditEntry.objects.alatest("id")
-    assert (entry.action, entry.result, entry.parameters["delete_extra"]) == ("subtree.import", "ok", True)
+    assert (entry.action, entry.result, entry.parameters["delete_extra"]) == ("subtree.upload", "ok", True)
     assert problem(await upload(operator, query)) == "invalid-state"
 
 

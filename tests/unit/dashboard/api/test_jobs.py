@@ -8,7 +8,7 @@ import json
 import time
 from collections.abc import Iterator
 from datetime import timedelta
-from typing import Any
+from typing import Any, get_args
 from uuid import uuid4
 
 import pytest
@@ -19,7 +19,9 @@ from django.utils import timezone
 
 from dashboard.accounts.models import Grant
 from dashboard.accounts.viewers import VIEWERS
+from dashboard.api import api
 from dashboard.audit.models import AuditEntry
+from dashboard.core.job_kinds import DIFF_KINDS, PERMISSIONS_BY_KIND, JobKind
 from dashboard.core.limits import WorkQueue
 from dashboard.jobs import applier, runner, store
 from dashboard.jobs.models import Job, PlanPage
@@ -41,6 +43,7 @@ from tests.unit.dashboard.jobs.fake_tree import FakeTree
 from tests.unit.dashboard.support import DEFAULT_CLUSTER, Browser, SignedInUser, problem
 from zkbridge.common.clusters import Cluster
 from zkbridge.protocol.base import ErrorInfo
+from zkbridge.protocol.calls import JOB_PERMISSIONS
 from zkbridge.protocol.editing import AclEntry, Operation
 
 SMALL_TREE = ("/a/b/c", "/a/b/d", "/a/e", "/a/f/g/h", "/other")
@@ -659,3 +662,10 @@ async def test_masked_digest_is_restored_from_the_acl_of_the_subtree_root(
     [row] = await audit_entries()
     assert digest not in str(row.parameters)
     assert "bob" in str(row.parameters)
+
+
+def test_each_endpoint_has_its_own_kind_and_each_write_a_permission() -> None:
+    urls = {url for url in api.get_openapi_schema()["paths"] if url.startswith("/api/jobs/") and "{" not in url}
+    assert {url.replace("/api/jobs/", "subtree.") for url in urls} == set(get_args(JobKind))
+    assert {*PERMISSIONS_BY_KIND, *DIFF_KINDS} == set(get_args(JobKind))
+    assert set(PERMISSIONS_BY_KIND.values()) == set(JOB_PERMISSIONS)

@@ -356,7 +356,7 @@ def test_audit_command_escapes_control_characters(database: None) -> None:
 async def test_dry_runs_and_restores_are_shown_as_such(database: None, operator: SignedInUser) -> None:
     def create_entries() -> None:
         create_entry(0, action="subtree.move", parameters={"dry_run": True})
-        create_entry(1, action="subtree.import", parameters={"dry_run": False, "before": "1f-0"})
+        create_entry(1, action="subtree.restore", parameters={"dry_run": False, "before": "1f-0"})
         create_entry(2, action="subtree.import", parameters={"dry_run": False})
 
     await sync_to_async(create_entries)()

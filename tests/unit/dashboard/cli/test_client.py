@@ -211,7 +211,7 @@ def test_interrupted_restore_prints_a_command_with_its_change_id(
         parameters = {"dry_run": False, "before": "1f-0"} | given
         job = {
             "id": "1",
-            "kind": "subtree.import",
+            "kind": "subtree.restore",
             "path": "/a",
             "message": "",
             "report": report,

@@ -48,14 +48,22 @@ def test_terminal_prints_the_context_once_and_omits_the_znodes_that_were_left_ou
         ]
         report = {"counts": {"create": 1}, "differences": rows, "truncated": False, "frequent_count": 1}
         report |= {"restore_point": {"at": 0}, "context": {"groups": [], "omissions": []}}
-        return {"id": "1", "kind": "", "path": "/app", "message": "", "parameters": request, "report": report}
+        return {
+            "id": "1",
+            "kind": "subtree.restore",
+            "path": "/app",
+            "message": "",
+            "parameters": request,
+            "report": report,
+        }
 
     def confirm(question: str, **_: object) -> bool:
         print(f"QUESTION {question}", file=sys.stderr)
         return True
 
+    monkeypatch.setattr(jobs.ReportDiffs, "write", lambda *_: None)
     flags = SimpleNamespace(diff=diff, yes=False, dry_run=False)
-    for module in (options, restore_offers, sys.modules[jobs.ReportDiffs.__module__]):
+    for module in (options, restore_offers):
         monkeypatch.setattr(module, "get_flags", lambda: flags)
     for name, value in {"run": run, "is_json": bool, "approve": lambda *_: 0, "write_result": lambda *_: 0}.items():
         monkeypatch.setattr(jobs, name, value)
