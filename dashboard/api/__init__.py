@@ -29,7 +29,6 @@ from dashboard.api import (
     identity,
     incidents,
     invite,
-    jobs,
     lab,
     me,
     overview,
@@ -47,6 +46,8 @@ from dashboard.api import (
     znodes,
 )
 from dashboard.api.auth import authenticate
+from dashboard.api.jobs import reading as reading_jobs
+from dashboard.api.jobs import starting as starting_jobs
 from dashboard.api.routing import REF_TEMPLATE
 from dashboard.api.schemas import ErrorResponse
 from dashboard.core import errors
@@ -77,7 +78,8 @@ ROUTERS = [
         alerts,
         tokens,
         users,
-        jobs,
+        starting_jobs,  # These come first, because "/api/jobs/{id}" also matches their URLs.
+        reading_jobs,
         overview,
         znodes,
         subtrees,

@@ -125,7 +125,8 @@ class Endpoint:
 
     def __init__(self, method: str, path: str, view: View, options: RouteOptions) -> None:
         hints = get_type_hints(view, include_extras=True)
-        self.operation_id = f"{view.__module__.rpartition('.')[2]}_{view.__name__.rstrip('_')}"
+        resource = view.__module__.removeprefix("dashboard.api.").partition(".")[0]
+        self.operation_id = f"{resource}_{view.__name__.rstrip('_')}"
         self._view = view
         self._needs_cluster = options.get("needs_cluster", method not in SAFE_METHODS)
         self._status = options.get("status", 200)

@@ -1,4 +1,4 @@
-"""/api/jobs: start, inspect and cancel background jobs on subtrees."""
+"""The endpoints that start a job."""
 
 from __future__ import annotations
 
@@ -6,23 +6,35 @@ import asyncio
 import contextlib
 import hashlib
 from collections.abc import Callable
-from dataclasses import dataclass
-from datetime import datetime, timedelta
-from typing import Annotated, Any, Literal, cast
-from uuid import UUID
+from typing import Annotated, Any, Literal
 
 import msgspec
 from django.conf import settings
 from django.utils import timezone
 from django.utils.crypto import salted_hmac
-from msgspec import Meta, Struct
+from msgspec import Meta
 
 from dashboard.accounts import identity_rate_limit, permissions
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.accounts.viewers import get_quota_owner
 from dashboard.api import actions
+from dashboard.api.jobs.reading import RemoteSubtree, find_job, get_expiry, get_remote_subtree, serialize_job
+from dashboard.api.jobs.schemas import (
+    CopyRequest,
+    DeleteRequest,
+    DestinationRequest,
+    DiffRequest,
+    EphemeralPolicy,
+    ExistingPolicy,
+    FilteredDeleteRequest,
+    HistoryDiffRequest,
+    JobRequest,
+    JobResponse,
+    MoveRequest,
+    RecursiveAclRequest,
+    RestoreRequest,
+)
 from dashboard.api.point_in_time import (
-    At,
     check_not_set_aside,
     explain_reach,
     explain_set_aside,
@@ -32,7 +44,6 @@ from dashboard.api.point_in_time import (
 from dashboard.api.routing import Router
 from dashboard.api.uploads import UploadSpace
 from dashboard.api.znodes import (
-    AclEntries,
     AclEntryRequest,
     find_topmost_creatable,
     parse_acl,
@@ -43,320 +54,35 @@ from dashboard.audit import audit_log
 from dashboard.audit.models import AuditEntry
 from dashboard.core import acl, clusters, errors
 from dashboard.core.errors import RequestError
-from dashboard.core.job_kinds import DIFF_KINDS, PERMISSIONS_BY_KIND, TRANSFER_KINDS, JobKind
+from dashboard.core.job_kinds import PERMISSIONS_BY_KIND, JobKind
 from dashboard.core.limits import CapacityError
-from dashboard.jobs import models, row_values, runner, store
+from dashboard.jobs import models, runner, store
 from dashboard.jobs.acls import AclChange
-from dashboard.jobs.applier import Side
 from dashboard.jobs.compare import HistoryDiff, SubtreeDiff
 from dashboard.jobs.context import BridgeClient, JobContext, JobFailedError
 from dashboard.jobs.delete import Deletion
 from dashboard.jobs.filtered_delete import DeleteFilter, FilteredDeletion, compile_name_pattern
 from dashboard.jobs.move import Move
-from dashboard.jobs.operation import PlanSummary, SubtreeOperation
-from dashboard.jobs.restore import Restore, UncertainAcls
+from dashboard.jobs.operation import SubtreeOperation
+from dashboard.jobs.restore import Restore
 from dashboard.jobs.runner import JobWork
 from dashboard.jobs.sources import ExportableSource, FileSource, HistorySource, LiveSource
-from dashboard.jobs.subtree import join_path
 from dashboard.jobs.transfer import ExistingAcls, FallbackAcl, Transfer, TransferRules
 from dashboard.jobs.upload import DirectoryUpload, ZipSource
-from dashboard.live.access import AuthorizedHub, get_other_hubs, wait_for_binding
-from dashboard.live.hub import Hub
+from dashboard.live.access import wait_for_binding
 from zkbridge.common.clusters import Cluster
 from zkbridge.protocol import calls, prefixes
-from zkbridge.protocol.base import ErrorInfo, Message, Request, UnixMs, ZnodePath
+from zkbridge.protocol.base import ErrorInfo, ZnodePath
 from zkbridge.protocol.editing import AclEntry, ReadZnode
-from zkbridge.protocol.history import Burst, ChangeId, FindRestorePoint, FoundRestorePoint, RestoreContext, RestorePoint
+from zkbridge.protocol.history import FindRestorePoint, FoundRestorePoint
 from zkbridge.protocol.status import Status
-from zkbridge.protocol.topics import MAX_PATH_DEPTH, InvalidTopicError
+from zkbridge.protocol.topics import InvalidTopicError
 
 router = Router("jobs", "/jobs")
-
-MAX_LISTED_JOBS = 100
-MAX_EXCLUDED_PATHS = 1_000
 
 # Any user can run a diff, so diffs have their own upload quota and cannot use up the quota for imports.
 import_uploads = UploadSpace()
 diff_uploads = UploadSpace()
-
-JobState = Literal["running", "done", "failed", "canceled", "unknown"]
-ExistingPolicy = Literal["fail", "skip", "overwrite"]
-EphemeralPolicy = Literal["skip", "persistent"]
-Count = Annotated[int, Meta(ge=1, lt=1 << 31)]
-
-
-class Difference(Message, frozen=True):
-    """One znode in a job's report.
-
-    ``path`` is relative to the root of the subtree. ``differs`` lists the differences or, for a skipped znode, the
-    reason for skipping it. ``source`` is true if the znode is in the source of a copy or move.
-    """
-
-    path: str
-    status: str
-    differs: list[str] = []
-    source: bool = False
-    # For a restore: whether an application keeps changing the znode. Such rows come last.
-    frequent: bool = False
-    # For the dry run of a restore: whether a newer znode has had children but has none now, like an idle lock.
-    had_children: bool = False
-    # For the dry run of a restore: the last write of a znode that differs or would be deleted, in Unix ms.
-    mtime: int = 0
-    # For the import of a last known state: the last write in the file and in the cluster, in Unix ms, or 0 if unknown.
-    mtimes: list[int] = []
-
-
-class CounterReset(Struct):
-    """A parent znode whose sequence counter is not preserved.
-
-    The next sequential child of ``path`` will get the number ``next``, although numbers up to ``highest`` have already
-    been used.
-    ``breaks_order`` is true if the new child can sort before an existing one.
-    """
-
-    path: str
-    next: int
-    highest: int
-    breaks_order: bool
-
-
-class Restorable(Struct):
-    """How many of the znodes selected for deletion could later be restored from the history.
-
-    ``data`` counts the znodes whose current data is recorded, and ``acls`` counts those whose full ACL is recorded.
-    ``unchecked`` counts the znodes that were not compared with the history, because the subtree is large.
-    """
-
-    data: int
-    acls: int
-    unchecked: int
-
-
-class Report(Message, frozen=True):
-    """The differences that a job found. ``truncated`` is true if only some of them are listed.
-
-    ``counter_reset_count`` is the number of parents whose sequence counter is not preserved. ``counter_resets`` lists
-    the first few of them.
-    """
-
-    counts: dict[str, int]
-    differences: list[Difference]
-    truncated: bool
-    # Whether something was not copied or not compared, because it is unreadable or was not recorded.
-    incomplete: bool = False
-    counter_resets: list[CounterReset] = []
-    counter_reset_count: int = 0
-    # What to consider first, such as what the application that owns the znodes says about changing them.
-    warnings: list[str] = []
-    # For the dry run of a copy, move, import, upload or restore: what it would do, in one sentence.
-    summary: str = ""
-    # For the same dry runs: what the rows do not show.
-    remarks: str = ""
-    # For the same dry runs: the number of existing znodes that differ, whatever happens to them.
-    differing_count: int = 0
-    # For a dry run: one sentence for each ACL that new znodes would inherit.
-    inherited_acls: list[str] = []
-    # For a job that applies a dry run: the zxid of the last transaction before the job started.
-    zxid: str = ""
-    # For a filtered delete: the reference time for computing the ages of znodes.
-    as_of: int = 0
-    # For a filtered delete: how many of the selected znodes could be restored.
-    restorable: Restorable | None = None
-    # For a restore: the moment that it goes back to, or else the bursts of changes to choose from, newest first.
-    restore_point: RestorePoint | None = None
-    bursts: list[Burst] = []
-    # If there may be earlier bursts, the `bursts_before` that lists them. In a busy subtree, `bursts` can be empty.
-    next_bursts: str = ""
-    # For the dry run of a restore: the changes just before `restore_point`, which stay.
-    context: RestoreContext | None = None
-    # For a restore: the number of znodes that differ and change often, whether or not they are left out.
-    # It is absent if there are too many such znodes to mark them all.
-    frequent_count: int = 0
-    # For a restore: the number of newer znodes that `delete_extra` deletes, or would delete.
-    newer_count: int = 0
-    # For a restore: why `delete_extra` is not possible.
-    delete_refusal: str = ""
-    # For a restore: if values were missed, the `before` that precedes those writes.
-    before_missed_write: str = ""
-    # For a restore: one sentence for each recorded ACL that was replaced at an unknown time.
-    uncertain_acls: list[str] = []
-
-
-class Plan(Struct):
-    """How to apply a dry run: post ``parameters`` to ``endpoint``.
-
-    If ``needs_file`` is true, they are the query, and the body is the same file. Otherwise they are the body. Fill in
-    ``confirm`` and the ``password`` of each ACL entry where they are present but empty.
-    """
-
-    endpoint: str
-    parameters: dict[str, Any]
-    needs_file: bool
-    # Unix time in ms.
-    expires_at: float
-    # Why applying the plan would fail.
-    obstacle: ErrorInfo | None
-
-
-class Job(Message, frozen=True, kw_only=True):
-    """A background job. Times are in ms since the Unix epoch."""
-
-    id: UUID
-    kind: JobKind
-    user: str
-    path: str
-    parameters: dict[str, Any]
-    state: JobState
-    done: int
-    total: int | None = None
-    message: str
-    problem: ErrorInfo | None = None
-    report: Report | None = None
-    # Set only by `GET /api/jobs/{id}`, for your own dry run, until it is used or expires.
-    plan: Plan | None = None
-    canceling: bool
-    started_at: float
-    ended_at: float | None = None
-
-
-class JobResponse(Struct):
-    job: Job
-
-
-class Jobs(Struct):
-    jobs: list[Job]
-
-
-# Not validated as a UUID, so that a malformed ID gets the same response as an unknown one.
-JobId = Annotated[str, Meta(extra_json_schema={"format": "uuid"})]
-
-
-class JobRequest(Request, frozen=True, kw_only=True):
-    path: ZnodePath
-    # Save a plan and report what it would change.
-    dry_run: bool = False
-    # Apply the plan of this dry run, which must have the same parameters. Required unless `dry_run` is true.
-    dry_run_id: str = ""
-    # In on-demand mode, list even more than 100,000 children. The consent of a dry run also covers applying it.
-    list_all: bool = False
-    # Delete znodes without first recording their missing ACLs in the history. It may differ from the dry run's.
-    skip_acl_recording: bool = False
-
-
-class DeleteRequest(JobRequest, frozen=True):
-    # Must equal `path`, to confirm the deletion. Required unless `dry_run` is true.
-    confirm: str = ""
-    # Also delete the znodes that are created or changed after the dry run.
-    include_changes: bool = False
-
-
-class FilteredDeleteRequest(JobRequest, frozen=True):
-    # Selects znodes by name. The pattern must match the whole name.
-    pattern: Annotated[str, Meta(max_length=1_000)] = ""
-    syntax: Literal["glob", "regex"] = "glob"
-    # The minimum time since the last write to the znode or any of its descendants.
-    older_than_seconds: Count | None = None
-    # Under each parent, keep this many of the most recently created znodes that match the pattern.
-    keep_newest: Count | None = None
-    # The filter applies to znodes this many levels below `path`. 1 selects the children of `path`.
-    depth: Annotated[int, Meta(ge=1, le=MAX_PATH_DEPTH)] = 1
-    # Delete matching znodes together with their descendants. By default, a znode that has children is skipped.
-    recursive: bool = False
-    include_ephemerals: bool = False
-    # Must equal `path`, to confirm the deletion. Required unless `dry_run` is true.
-    confirm: str = ""
-
-
-class TransferRequest(JobRequest, frozen=True):
-    # Skip ephemeral znodes, or create them as persistent ones.
-    ephemerals: EphemeralPolicy = "skip"
-    # What to do if a destination znode already exists and differs from its source. Identical znodes are left alone.
-    existing: ExistingPolicy = "fail"
-    # Whether to copy ACLs. If false, new znodes inherit their parent's, unless `fallback_acl` is 'open'.
-    acl: bool = True
-    # What a new znode gets if its ACL cannot be copied. With 'open', any client can read and modify it.
-    fallback_acl: FallbackAcl = "fail"
-    # Whether existing znodes get the source's ACL or keep theirs. By default they get it, but none may grant more.
-    existing_acls: ExistingAcls = "fail"
-    # Allow writing private data under an ACL that has more readers than the source's.
-    expose_data: bool = False
-
-    @property
-    def rules(self) -> TransferRules:
-        return TransferRules(
-            self.existing, self.ephemerals, self.acl, self.fallback_acl, self.existing_acls, self.expose_data
-        )
-
-
-class DestinationRequest(TransferRequest, frozen=True, kw_only=True):
-    # The destination path.
-    to: ZnodePath
-    # Also create any missing ancestors of `to`. They have no data, and get the ACL of the nearest existing ancestor.
-    parents: bool = False
-
-
-class CopyRequest(DestinationRequest, frozen=True, kw_only=True):
-    # The destination cluster. Defaults to the current one.
-    cluster: str = ""
-    # Delete the znodes at the destination that are not in the source. By default, they are only reported.
-    delete_extra: bool = False
-    # Copy the source as it is when the plan is applied. By default, a changed source is a conflict.
-    include_changes: bool = False
-
-
-class MoveRequest(DestinationRequest, frozen=True, kw_only=True):
-    # Must equal `path`, to confirm the move. Required unless `dry_run` is true.
-    confirm: str = ""
-
-
-class RecursiveAclRequest(JobRequest, frozen=True, kw_only=True):
-    # Must equal `path`, to confirm the change. Required unless `dry_run` is true.
-    confirm: str = ""
-    acl: AclEntries
-    # 'replace' overwrites each ACL with `acl`. 'add' and 'remove' grant or revoke the permissions listed in `acl`.
-    mode: Literal["replace", "add", "remove"]
-    # Allow removing the last ADMIN permission, after which nobody can change the ACL.
-    force: bool = False
-
-
-class RestoreRequest(TransferRequest, frozen=True, kw_only=True):
-    # The subtree is restored to its state just before this change. Optional after a clean deletion of `path`.
-    before: ChangeId = ""
-    # Instead of `before`, restore the state at this time.
-    at: At = None
-    # Restore to this path instead of `path`.
-    to: ZnodePath | None = None
-    # Leave these znodes at the destination as they are. Their descendants are restored if they have a parent.
-    exclude: Annotated[list[ZnodePath], Meta(max_length=MAX_EXCLUDED_PATHS)] = []
-    # Also leave the znodes that change often as they are, such as a heartbeat or the items of a queue.
-    exclude_frequent: bool = False
-    # Delete the znodes that were created after the restored state. By default, they are only reported.
-    delete_extra: bool = False
-    # Without `before` and `at`, list the bursts that precede the one with this `before`.
-    bursts_before: ChangeId = ""
-    # Without `before` and `at`, list the bursts even after a clean deletion.
-    list_bursts: bool = False
-    # What to do with recorded ACLs that were replaced at an unknown time. 'ignore' treats them as unknown.
-    uncertain_acls: UncertainAcls = "fail"
-
-
-class HistoryDiffRequest(Request, frozen=True):
-    path: ZnodePath
-    # The time range, as Unix time in ms.
-    since: UnixMs = msgspec.field(name="from")
-    until: UnixMs = msgspec.field(name="to")
-
-
-class DiffRequest(Request, frozen=True):
-    left: ZnodePath
-    right: ZnodePath
-    # The cluster of `right`. Defaults to the current one.
-    cluster: str = ""
-    # In on-demand mode, list even more than 100,000 children.
-    list_all: bool = False
-
-
-# Endpoints that start a job. Register them before "/{id}", because that route also matches their URLs.
 
 
 @router.post("/delete", status=202, summary="Delete a subtree recursively")
@@ -403,7 +129,7 @@ async def copy(request: ApiRequest, body: CopyRequest) -> JobResponse:
         _check_disjoint(body.path, body.to)
     else:
         validate_path(body.path)
-        destination = await _get_remote_subtree(request, body.cluster, body.to)
+        destination = await get_remote_subtree(request, body.cluster, body.to)
     user = request.auth if destination is None else destination.user
     await _check_permissions(user, "subtree.copy", body.to, body.delete_extra)
     parameters = {**_audit_parameters(body), "delete_extra": body.delete_extra, "include_changes": body.include_changes}
@@ -687,7 +413,7 @@ async def diff(request: ApiRequest, body: DiffRequest) -> JobResponse:
     parameters = {"left": body.left, "right": body.right}
     other = None
     if body.cluster not in ("", clusters.get_cluster(request).name):
-        other = await _get_remote_subtree(request, body.cluster, body.right)
+        other = await get_remote_subtree(request, body.cluster, body.right)
         parameters["cluster"] = _format_cluster(other.cluster)
 
     def create_work(context: JobContext) -> SubtreeDiff:
@@ -765,29 +491,6 @@ async def _get_topmost_parent(user: permissions.AnyUser, kind: JobKind, path: st
     return await find_topmost_creatable(user, PERMISSIONS_BY_KIND[kind], path) if parents else None
 
 
-@dataclass(frozen=True)
-class RemoteSubtree:
-    """A subtree in another cluster."""
-
-    cluster: Cluster
-    path: str
-    # A copy of the requesting user whose permissions are checked against that cluster.
-    user: permissions.AnyUser
-    hub: Hub
-
-    def connect(self, list_all: bool = False) -> BridgeClient:
-        return BridgeClient(AuthorizedHub(self.hub, self.user), list_all=list_all)
-
-
-async def _get_remote_subtree(request: ApiRequest, name: str, path: str) -> RemoteSubtree:
-    """Look up another cluster. An unknown cluster and an inaccessible one raise the same `RequestError`."""
-    for cluster, hub in get_other_hubs(request):
-        if cluster.name == name and await permissions.get_visible_clusters(request.auth, [cluster]):
-            return RemoteSubtree(cluster, path, permissions.copy_for_cluster(request.auth, cluster), hub)
-    message = "The other cluster does not exist, or you do not have access to it."
-    raise RequestError(errors.make_error("bad-request", message, "Check its name, and your permissions there."))
-
-
 def _format_title(cluster: Cluster) -> str:
     """Like `_format_cluster`, for a message."""
     return store.PRIVATE_CLUSTER if cluster.private else cluster.title or cluster.name
@@ -838,138 +541,6 @@ def _check_disjoint(path: str, to: str) -> None:
                 "Choose a destination outside the source.",
             )
         )
-
-
-# Endpoints that inspect and cancel jobs.
-
-
-@router.get("", summary="List your recent jobs (all users' jobs with audit.read)")
-async def list_jobs(request: ApiRequest) -> Jobs:
-    """Reports are omitted. To get a job's report, use `GET /api/jobs/{id}`."""
-    await store.close_abandoned()
-    username = None if await _can_view_all_jobs(request) else request.auth.get_username()
-    cluster = clusters.get_cluster(request)
-    jobs = await store.list_recent(cluster.name, username, MAX_LISTED_JOBS)
-    return Jobs(
-        [serialize_job(_omit_private_details(request, job)) for job in jobs if not store.is_withheld(job, cluster)]
-    )
-
-
-@router.get("/{id}", summary="Get a job's progress or result")
-async def get(request: ApiRequest, id: JobId) -> JobResponse:
-    await store.close_abandoned()
-    job = await _get_visible_job(request, id)
-    plan = _serialize_plan(job) if job.user == request.auth.get_username() else None
-    return JobResponse(msgspec.structs.replace(serialize_job(job), plan=plan))
-
-
-@router.get("/{id}/values", summary="Get both versions of a znode in the report of your diff or dry run")
-async def get_values(
-    request: ApiRequest, id: JobId, row: Annotated[int, Meta(ge=0)], cluster: str = ""
-) -> row_values.RowValues:
-    """`row` is an index into `report.differences`. For a diff, repeat its `cluster`."""
-    job = await _get_visible_job(request, id)
-    report = job.report or {}
-    has_values = job.kind in DIFF_KINDS or (job.kind in TRANSFER_KINDS and "plan" in report)
-    if job.user != request.auth.get_username() or not has_values or row >= len(report.get("differences", ())):
-        message = "This is not a row of your own diff, or of your dry run of a copy, move, import, upload or restore."
-        raise RequestError(errors.make_error("bad-request", message))
-    difference = report["differences"][row]
-    parameters = job.parameters
-    client = other_client = BridgeClient(actions.get_hub(request))
-    if "cluster" in parameters:  # The parameters do not name a private cluster.
-        name = report["plan"]["request"]["parameters"]["cluster"] if job.kind == "subtree.copy" else cluster
-        other_client = (await _get_remote_subtree(request, name, "/")).connect()
-    if job.kind == "subtree.diff-history":
-        path = join_path(job.path, difference["path"])
-        return await row_values.read_history_diff_values(client, path, parameters["from"], parameters["to"])
-    if job.kind in DIFF_KINDS:
-        right = Side(other_client, parameters["right"]) if job.kind == "subtree.diff" else None
-        return await row_values.read_diff_values(difference, Side(client, job.path), right)
-    source = None if job.kind in ("subtree.import", "subtree.upload") else Side(client, parameters["path"])
-    target = Side(other_client, parameters.get("to") or job.path)
-    return await row_values.read_plan_values(report, difference, target, source)
-
-
-def _serialize_plan(job: models.Job) -> Plan | None:
-    summary = msgspec.convert((job.report or {}).get("plan", {}), PlanSummary)
-    if not summary.request or job.is_used or timezone.now() > _get_expiry(job):
-        return None
-    endpoint = summary.request["endpoint"]
-    parameters = summary.request["parameters"] | {"dry_run_id": str(job.pk)}
-    return Plan(
-        endpoint, parameters, endpoint in settings.UPLOADS, _get_expiry(job).timestamp() * 1000, summary.obstacle
-    )
-
-
-def _get_expiry(dry_run: models.Job) -> datetime:
-    assert dry_run.ended_at is not None
-    return dry_run.ended_at + timedelta(minutes=store.PLAN_EXPIRY_MINUTES)
-
-
-# A job's ID is valid on only one cluster, so it cannot cancel a job of another.
-@router.post("/{id}/cancel", summary="Cancel a job after its current step", needs_cluster=False)
-async def cancel(request: ApiRequest, id: JobId) -> JobResponse:
-    job = await _get_visible_job(request, id)
-    if not (
-        job.user == request.auth.get_username()
-        or await permissions.allows(request.auth, "users.manage")
-        or (
-            job.kind not in DIFF_KINDS
-            and await permissions.allows(request.auth, PERMISSIONS_BY_KIND[job.kind], job.path)
-        )
-    ):
-        raise RequestError(
-            errors.make_error(
-                "not-permitted",
-                "This job belongs to another user.",
-                "To cancel it, you need users.manage, or the permission that the job required.",
-            )
-        )
-    await store.request_cancel(job.pk)
-    return JobResponse(serialize_job(await _get_visible_job(request, id)))
-
-
-async def _get_visible_job(request: ApiRequest, id: str) -> models.Job:
-    job = await _find_job(request, id)
-    if job is not None and not store.is_withheld(job, clusters.get_cluster(request)):
-        is_own = job.user == request.auth.get_username()
-        if is_own:
-            return job
-        if await _can_view_all_jobs(request):
-            return _omit_private_details(request, job)
-    message = "This job does not exist, or you do not have access to it."
-    raise RequestError(errors.make_error("no-such-job", message, "See /api/jobs."))
-
-
-async def _find_job(request: ApiRequest, id: str) -> models.Job | None:
-    try:
-        return await store.get(UUID(id), clusters.get_cluster(request).name)
-    except ValueError:
-        return None
-
-
-async def _can_view_all_jobs(request: ApiRequest) -> bool:
-    """Return whether the user can view other users' jobs.
-
-    On a cluster with hidden or redacted paths, only admins can, so that they can cancel them.
-    """
-    cluster = clusters.get_cluster(request)
-    return await permissions.allows(
-        request.auth, "users.manage" if cluster.hidden or cluster.redacted else "audit.read"
-    )
-
-
-def _omit_private_details(request: ApiRequest, job: models.Job) -> models.Job:
-    """Clear the fields of another user's job that could name znodes that this user may not see. Do not save it."""
-    if job.user == request.auth.get_username():
-        return job
-    cluster = clusters.get_cluster(request)
-    if cluster.hidden or cluster.redacted or job.parameters.get("cluster") == store.PRIVATE_CLUSTER:
-        job.path, job.message, job.parameters, job.problem, job.report = "", "", {}, None, {}
-    elif "cluster" in job.parameters:
-        job.report = {}
-    return job
 
 
 # Starting a job.
@@ -1050,7 +621,7 @@ async def _read_binding(request: ApiRequest, destination: RemoteSubtree | None) 
 
 async def _get_dry_run(request: ApiRequest, id: str) -> models.Job:
     """Return the dry run with this job ID. Raise `RequestError` unless the same user has recently completed it."""
-    job = await _find_job(request, id)
+    job = await find_job(request, id)
     if (
         job is None
         or job.user != request.auth.get_username()
@@ -1060,7 +631,7 @@ async def _get_dry_run(request: ApiRequest, id: str) -> models.Job:
         message = "This job requires the ID of a dry run that you have completed."
         hint = "Send the request with dry_run first, and pass the job's ID as dry_run_id."
         raise RequestError(errors.make_error("bad-request", message, hint))
-    if timezone.now() > _get_expiry(job):
+    if timezone.now() > get_expiry(job):
         message = f"The dry run has expired, because it finished more than {store.PLAN_EXPIRY_MINUTES} minutes ago."
         hint = "Nothing was changed. Start another dry run and review its report."
         raise RequestError(errors.make_error("invalid-state", message, hint))
@@ -1149,26 +720,6 @@ async def _start_job(
         raise await _abort_job(job, error.info) from None
     runner.start(job, client, create_work, slot)
     return JobResponse(serialize_job(job))
-
-
-def serialize_job(job: models.Job) -> Job:
-    has_report = "report" not in job.get_deferred_fields() and job.report
-    return Job(
-        id=job.pk,
-        kind=cast(JobKind, job.kind),
-        user=job.user,
-        path=job.path,
-        parameters=job.parameters,
-        state=cast(JobState, job.state),
-        done=job.done,
-        total=job.total,
-        message=job.message,
-        problem=ErrorInfo(**job.problem) if job.problem else None,
-        report=msgspec.convert(job.report, Report) if has_report else None,
-        canceling=job.canceling,
-        started_at=job.started_at.timestamp() * 1000,
-        ended_at=job.ended_at.timestamp() * 1000 if job.ended_at else None,
-    )
 
 
 async def _respond_to_duplicate_request(entry: AuditEntry) -> JobResponse:

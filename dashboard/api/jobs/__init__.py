@@ -1,0 +1,1 @@
+"""/api/jobs: background jobs on subtrees. `starting` starts them, and `reading` inspects and cancels them."""

@@ -1,0 +1,215 @@
+"""The endpoints that inspect and cancel jobs."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Annotated, cast
+from uuid import UUID
+
+import msgspec
+from django.conf import settings
+from django.utils import timezone
+from msgspec import Meta
+
+from dashboard.accounts import permissions
+from dashboard.accounts.api_request import ApiRequest
+from dashboard.api import actions
+from dashboard.api.jobs.schemas import (
+    Job,
+    JobId,
+    JobResponse,
+    Jobs,
+    JobState,
+    Plan,
+    Report,
+)
+from dashboard.api.routing import Router
+from dashboard.core import clusters, errors
+from dashboard.core.errors import RequestError
+from dashboard.core.job_kinds import DIFF_KINDS, PERMISSIONS_BY_KIND, TRANSFER_KINDS, JobKind
+from dashboard.jobs import models, row_values, store
+from dashboard.jobs.applier import Side
+from dashboard.jobs.context import BridgeClient
+from dashboard.jobs.operation import PlanSummary
+from dashboard.jobs.subtree import join_path
+from dashboard.live.access import AuthorizedHub, get_other_hubs
+from dashboard.live.hub import Hub
+from zkbridge.common.clusters import Cluster
+from zkbridge.protocol.base import ErrorInfo
+
+router = Router("jobs", "/jobs")
+
+MAX_LISTED_JOBS = 100
+
+
+@router.get("", summary="List your recent jobs (all users' jobs with audit.read)")
+async def list_jobs(request: ApiRequest) -> Jobs:
+    """Reports are omitted. To get a job's report, use `GET /api/jobs/{id}`."""
+    await store.close_abandoned()
+    username = None if await _can_view_all_jobs(request) else request.auth.get_username()
+    cluster = clusters.get_cluster(request)
+    jobs = await store.list_recent(cluster.name, username, MAX_LISTED_JOBS)
+    return Jobs(
+        [serialize_job(_omit_private_details(request, job)) for job in jobs if not store.is_withheld(job, cluster)]
+    )
+
+
+@router.get("/{id}", summary="Get a job's progress or result")
+async def get(request: ApiRequest, id: JobId) -> JobResponse:
+    await store.close_abandoned()
+    job = await _get_visible_job(request, id)
+    plan = _serialize_plan(job) if job.user == request.auth.get_username() else None
+    return JobResponse(msgspec.structs.replace(serialize_job(job), plan=plan))
+
+
+@router.get("/{id}/values", summary="Get both versions of a znode in the report of your diff or dry run")
+async def get_values(
+    request: ApiRequest, id: JobId, row: Annotated[int, Meta(ge=0)], cluster: str = ""
+) -> row_values.RowValues:
+    """`row` is an index into `report.differences`. For a diff, repeat its `cluster`."""
+    job = await _get_visible_job(request, id)
+    report = job.report or {}
+    has_values = job.kind in DIFF_KINDS or (job.kind in TRANSFER_KINDS and "plan" in report)
+    if job.user != request.auth.get_username() or not has_values or row >= len(report.get("differences", ())):
+        message = "This is not a row of your own diff, or of your dry run of a copy, move, import, upload or restore."
+        raise RequestError(errors.make_error("bad-request", message))
+    difference = report["differences"][row]
+    parameters = job.parameters
+    client = other_client = BridgeClient(actions.get_hub(request))
+    if "cluster" in parameters:  # The parameters do not name a private cluster.
+        name = report["plan"]["request"]["parameters"]["cluster"] if job.kind == "subtree.copy" else cluster
+        other_client = (await get_remote_subtree(request, name, "/")).connect()
+    if job.kind == "subtree.diff-history":
+        path = join_path(job.path, difference["path"])
+        return await row_values.read_history_diff_values(client, path, parameters["from"], parameters["to"])
+    if job.kind in DIFF_KINDS:
+        right = Side(other_client, parameters["right"]) if job.kind == "subtree.diff" else None
+        return await row_values.read_diff_values(difference, Side(client, job.path), right)
+    source = None if job.kind in ("subtree.import", "subtree.upload") else Side(client, parameters["path"])
+    target = Side(other_client, parameters.get("to") or job.path)
+    return await row_values.read_plan_values(report, difference, target, source)
+
+
+def _serialize_plan(job: models.Job) -> Plan | None:
+    summary = msgspec.convert((job.report or {}).get("plan", {}), PlanSummary)
+    if not summary.request or job.is_used or timezone.now() > get_expiry(job):
+        return None
+    endpoint = summary.request["endpoint"]
+    parameters = summary.request["parameters"] | {"dry_run_id": str(job.pk)}
+    return Plan(
+        endpoint, parameters, endpoint in settings.UPLOADS, get_expiry(job).timestamp() * 1000, summary.obstacle
+    )
+
+
+def get_expiry(dry_run: models.Job) -> datetime:
+    assert dry_run.ended_at is not None
+    return dry_run.ended_at + timedelta(minutes=store.PLAN_EXPIRY_MINUTES)
+
+
+# A job's ID is valid on only one cluster, so it cannot cancel a job of another.
+@router.post("/{id}/cancel", summary="Cancel a job after its current step", needs_cluster=False)
+async def cancel(request: ApiRequest, id: JobId) -> JobResponse:
+    job = await _get_visible_job(request, id)
+    if not (
+        job.user == request.auth.get_username()
+        or await permissions.allows(request.auth, "users.manage")
+        or (
+            job.kind not in DIFF_KINDS
+            and await permissions.allows(request.auth, PERMISSIONS_BY_KIND[job.kind], job.path)
+        )
+    ):
+        raise RequestError(
+            errors.make_error(
+                "not-permitted",
+                "This job belongs to another user.",
+                "To cancel it, you need users.manage, or the permission that the job required.",
+            )
+        )
+    await store.request_cancel(job.pk)
+    return JobResponse(serialize_job(await _get_visible_job(request, id)))
+
+
+async def _get_visible_job(request: ApiRequest, id: str) -> models.Job:
+    job = await find_job(request, id)
+    if job is not None and not store.is_withheld(job, clusters.get_cluster(request)):
+        is_own = job.user == request.auth.get_username()
+        if is_own:
+            return job
+        if await _can_view_all_jobs(request):
+            return _omit_private_details(request, job)
+    message = "This job does not exist, or you do not have access to it."
+    raise RequestError(errors.make_error("no-such-job", message, "See /api/jobs."))
+
+
+async def find_job(request: ApiRequest, id: str) -> models.Job | None:
+    try:
+        return await store.get(UUID(id), clusters.get_cluster(request).name)
+    except ValueError:
+        return None
+
+
+async def _can_view_all_jobs(request: ApiRequest) -> bool:
+    """Return whether the user can view other users' jobs.
+
+    On a cluster with hidden or redacted paths, only admins can, so that they can cancel them.
+    """
+    cluster = clusters.get_cluster(request)
+    return await permissions.allows(
+        request.auth, "users.manage" if cluster.hidden or cluster.redacted else "audit.read"
+    )
+
+
+def _omit_private_details(request: ApiRequest, job: models.Job) -> models.Job:
+    """Clear the fields of another user's job that could name znodes that this user may not see. Do not save it."""
+    if job.user == request.auth.get_username():
+        return job
+    cluster = clusters.get_cluster(request)
+    if cluster.hidden or cluster.redacted or job.parameters.get("cluster") == store.PRIVATE_CLUSTER:
+        job.path, job.message, job.parameters, job.problem, job.report = "", "", {}, None, {}
+    elif "cluster" in job.parameters:
+        job.report = {}
+    return job
+
+
+def serialize_job(job: models.Job) -> Job:
+    has_report = "report" not in job.get_deferred_fields() and job.report
+    return Job(
+        id=job.pk,
+        kind=cast(JobKind, job.kind),
+        user=job.user,
+        path=job.path,
+        parameters=job.parameters,
+        state=cast(JobState, job.state),
+        done=job.done,
+        total=job.total,
+        message=job.message,
+        problem=ErrorInfo(**job.problem) if job.problem else None,
+        report=msgspec.convert(job.report, Report) if has_report else None,
+        canceling=job.canceling,
+        started_at=job.started_at.timestamp() * 1000,
+        ended_at=job.ended_at.timestamp() * 1000 if job.ended_at else None,
+    )
+
+
+@dataclass(frozen=True)
+class RemoteSubtree:
+    """A subtree in another cluster."""
+
+    cluster: Cluster
+    path: str
+    # A copy of the requesting user whose permissions are checked against that cluster.
+    user: permissions.AnyUser
+    hub: Hub
+
+    def connect(self, list_all: bool = False) -> BridgeClient:
+        return BridgeClient(AuthorizedHub(self.hub, self.user), list_all=list_all)
+
+
+async def get_remote_subtree(request: ApiRequest, name: str, path: str) -> RemoteSubtree:
+    """Look up another cluster. An unknown cluster and an inaccessible one raise the same `RequestError`."""
+    for cluster, hub in get_other_hubs(request):
+        if cluster.name == name and await permissions.get_visible_clusters(request.auth, [cluster]):
+            return RemoteSubtree(cluster, path, permissions.copy_for_cluster(request.auth, cluster), hub)
+    message = "The other cluster does not exist, or you do not have access to it."
+    raise RequestError(errors.make_error("bad-request", message, "Check its name, and your permissions there."))

@@ -1,0 +1,300 @@
+"""The requests and responses of /api/jobs."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Literal
+from uuid import UUID
+
+import msgspec
+from msgspec import Meta, Struct
+
+from dashboard.api.point_in_time import (
+    At,
+)
+from dashboard.api.znodes import (
+    AclEntries,
+)
+from dashboard.core.job_kinds import JobKind
+from dashboard.jobs.restore import UncertainAcls
+from dashboard.jobs.transfer import ExistingAcls, FallbackAcl, TransferRules
+from zkbridge.protocol.base import ErrorInfo, Message, Request, UnixMs, ZnodePath
+from zkbridge.protocol.history import Burst, ChangeId, RestoreContext, RestorePoint
+from zkbridge.protocol.topics import MAX_PATH_DEPTH
+
+MAX_EXCLUDED_PATHS = 1_000
+
+JobState = Literal["running", "done", "failed", "canceled", "unknown"]
+ExistingPolicy = Literal["fail", "skip", "overwrite"]
+EphemeralPolicy = Literal["skip", "persistent"]
+Count = Annotated[int, Meta(ge=1, lt=1 << 31)]
+
+
+class Difference(Message, frozen=True):
+    """One znode in a job's report.
+
+    ``path`` is relative to the root of the subtree. ``differs`` lists the differences or, for a skipped znode, the
+    reason for skipping it. ``source`` is true if the znode is in the source of a copy or move.
+    """
+
+    path: str
+    status: str
+    differs: list[str] = []
+    source: bool = False
+    # For a restore: whether an application keeps changing the znode. Such rows come last.
+    frequent: bool = False
+    # For the dry run of a restore: whether a newer znode has had children but has none now, like an idle lock.
+    had_children: bool = False
+    # For the dry run of a restore: the last write of a znode that differs or would be deleted, in Unix ms.
+    mtime: int = 0
+    # For the import of a last known state: the last write in the file and in the cluster, in Unix ms, or 0 if unknown.
+    mtimes: list[int] = []
+
+
+class CounterReset(Struct):
+    """A parent znode whose sequence counter is not preserved.
+
+    The next sequential child of ``path`` will get the number ``next``, although numbers up to ``highest`` have already
+    been used.
+    ``breaks_order`` is true if the new child can sort before an existing one.
+    """
+
+    path: str
+    next: int
+    highest: int
+    breaks_order: bool
+
+
+class Restorable(Struct):
+    """How many of the znodes selected for deletion could later be restored from the history.
+
+    ``data`` counts the znodes whose current data is recorded, and ``acls`` counts those whose full ACL is recorded.
+    ``unchecked`` counts the znodes that were not compared with the history, because the subtree is large.
+    """
+
+    data: int
+    acls: int
+    unchecked: int
+
+
+class Report(Message, frozen=True):
+    """The differences that a job found. ``truncated`` is true if only some of them are listed.
+
+    ``counter_reset_count`` is the number of parents whose sequence counter is not preserved. ``counter_resets`` lists
+    the first few of them.
+    """
+
+    counts: dict[str, int]
+    differences: list[Difference]
+    truncated: bool
+    # Whether something was not copied or not compared, because it is unreadable or was not recorded.
+    incomplete: bool = False
+    counter_resets: list[CounterReset] = []
+    counter_reset_count: int = 0
+    # What to consider first, such as what the application that owns the znodes says about changing them.
+    warnings: list[str] = []
+    # For the dry run of a copy, move, import, upload or restore: what it would do, in one sentence.
+    summary: str = ""
+    # For the same dry runs: what the rows do not show.
+    remarks: str = ""
+    # For the same dry runs: the number of existing znodes that differ, whatever happens to them.
+    differing_count: int = 0
+    # For a dry run: one sentence for each ACL that new znodes would inherit.
+    inherited_acls: list[str] = []
+    # For a job that applies a dry run: the zxid of the last transaction before the job started.
+    zxid: str = ""
+    # For a filtered delete: the reference time for computing the ages of znodes.
+    as_of: int = 0
+    # For a filtered delete: how many of the selected znodes could be restored.
+    restorable: Restorable | None = None
+    # For a restore: the moment that it goes back to, or else the bursts of changes to choose from, newest first.
+    restore_point: RestorePoint | None = None
+    bursts: list[Burst] = []
+    # If there may be earlier bursts, the `bursts_before` that lists them. In a busy subtree, `bursts` can be empty.
+    next_bursts: str = ""
+    # For the dry run of a restore: the changes just before `restore_point`, which stay.
+    context: RestoreContext | None = None
+    # For a restore: the number of znodes that differ and change often, whether or not they are left out.
+    # It is absent if there are too many such znodes to mark them all.
+    frequent_count: int = 0
+    # For a restore: the number of newer znodes that `delete_extra` deletes, or would delete.
+    newer_count: int = 0
+    # For a restore: why `delete_extra` is not possible.
+    delete_refusal: str = ""
+    # For a restore: if values were missed, the `before` that precedes those writes.
+    before_missed_write: str = ""
+    # For a restore: one sentence for each recorded ACL that was replaced at an unknown time.
+    uncertain_acls: list[str] = []
+
+
+class Plan(Struct):
+    """How to apply a dry run: post ``parameters`` to ``endpoint``.
+
+    If ``needs_file`` is true, they are the query, and the body is the same file. Otherwise they are the body. Fill in
+    ``confirm`` and the ``password`` of each ACL entry where they are present but empty.
+    """
+
+    endpoint: str
+    parameters: dict[str, Any]
+    needs_file: bool
+    # Unix time in ms.
+    expires_at: float
+    # Why applying the plan would fail.
+    obstacle: ErrorInfo | None
+
+
+class Job(Message, frozen=True, kw_only=True):
+    """A background job. Times are in ms since the Unix epoch."""
+
+    id: UUID
+    kind: JobKind
+    user: str
+    path: str
+    parameters: dict[str, Any]
+    state: JobState
+    done: int
+    total: int | None = None
+    message: str
+    problem: ErrorInfo | None = None
+    report: Report | None = None
+    # Set only by `GET /api/jobs/{id}`, for your own dry run, until it is used or expires.
+    plan: Plan | None = None
+    canceling: bool
+    started_at: float
+    ended_at: float | None = None
+
+
+class JobResponse(Struct):
+    job: Job
+
+
+class Jobs(Struct):
+    jobs: list[Job]
+
+
+# Not validated as a UUID, so that a malformed ID gets the same response as an unknown one.
+JobId = Annotated[str, Meta(extra_json_schema={"format": "uuid"})]
+
+
+class JobRequest(Request, frozen=True, kw_only=True):
+    path: ZnodePath
+    # Save a plan and report what it would change.
+    dry_run: bool = False
+    # Apply the plan of this dry run, which must have the same parameters. Required unless `dry_run` is true.
+    dry_run_id: str = ""
+    # In on-demand mode, list even more than 100,000 children. The consent of a dry run also covers applying it.
+    list_all: bool = False
+    # Delete znodes without first recording their missing ACLs in the history. It may differ from the dry run's.
+    skip_acl_recording: bool = False
+
+
+class DeleteRequest(JobRequest, frozen=True):
+    # Must equal `path`, to confirm the deletion. Required unless `dry_run` is true.
+    confirm: str = ""
+    # Also delete the znodes that are created or changed after the dry run.
+    include_changes: bool = False
+
+
+class FilteredDeleteRequest(JobRequest, frozen=True):
+    # Selects znodes by name. The pattern must match the whole name.
+    pattern: Annotated[str, Meta(max_length=1_000)] = ""
+    syntax: Literal["glob", "regex"] = "glob"
+    # The minimum time since the last write to the znode or any of its descendants.
+    older_than_seconds: Count | None = None
+    # Under each parent, keep this many of the most recently created znodes that match the pattern.
+    keep_newest: Count | None = None
+    # The filter applies to znodes this many levels below `path`. 1 selects the children of `path`.
+    depth: Annotated[int, Meta(ge=1, le=MAX_PATH_DEPTH)] = 1
+    # Delete matching znodes together with their descendants. By default, a znode that has children is skipped.
+    recursive: bool = False
+    include_ephemerals: bool = False
+    # Must equal `path`, to confirm the deletion. Required unless `dry_run` is true.
+    confirm: str = ""
+
+
+class TransferRequest(JobRequest, frozen=True):
+    # Skip ephemeral znodes, or create them as persistent ones.
+    ephemerals: EphemeralPolicy = "skip"
+    # What to do if a destination znode already exists and differs from its source. Identical znodes are left alone.
+    existing: ExistingPolicy = "fail"
+    # Whether to copy ACLs. If false, new znodes inherit their parent's, unless `fallback_acl` is 'open'.
+    acl: bool = True
+    # What a new znode gets if its ACL cannot be copied. With 'open', any client can read and modify it.
+    fallback_acl: FallbackAcl = "fail"
+    # Whether existing znodes get the source's ACL or keep theirs. By default they get it, but none may grant more.
+    existing_acls: ExistingAcls = "fail"
+    # Allow writing private data under an ACL that has more readers than the source's.
+    expose_data: bool = False
+
+    @property
+    def rules(self) -> TransferRules:
+        return TransferRules(
+            self.existing, self.ephemerals, self.acl, self.fallback_acl, self.existing_acls, self.expose_data
+        )
+
+
+class DestinationRequest(TransferRequest, frozen=True, kw_only=True):
+    # The destination path.
+    to: ZnodePath
+    # Also create any missing ancestors of `to`. They have no data, and get the ACL of the nearest existing ancestor.
+    parents: bool = False
+
+
+class CopyRequest(DestinationRequest, frozen=True, kw_only=True):
+    # The destination cluster. Defaults to the current one.
+    cluster: str = ""
+    # Delete the znodes at the destination that are not in the source. By default, they are only reported.
+    delete_extra: bool = False
+    # Copy the source as it is when the plan is applied. By default, a changed source is a conflict.
+    include_changes: bool = False
+
+
+class MoveRequest(DestinationRequest, frozen=True, kw_only=True):
+    # Must equal `path`, to confirm the move. Required unless `dry_run` is true.
+    confirm: str = ""
+
+
+class RecursiveAclRequest(JobRequest, frozen=True, kw_only=True):
+    # Must equal `path`, to confirm the change. Required unless `dry_run` is true.
+    confirm: str = ""
+    acl: AclEntries
+    # 'replace' overwrites each ACL with `acl`. 'add' and 'remove' grant or revoke the permissions listed in `acl`.
+    mode: Literal["replace", "add", "remove"]
+    # Allow removing the last ADMIN permission, after which nobody can change the ACL.
+    force: bool = False
+
+
+class RestoreRequest(TransferRequest, frozen=True, kw_only=True):
+    # The subtree is restored to its state just before this change. Optional after a clean deletion of `path`.
+    before: ChangeId = ""
+    # Instead of `before`, restore the state at this time.
+    at: At = None
+    # Restore to this path instead of `path`.
+    to: ZnodePath | None = None
+    # Leave these znodes at the destination as they are. Their descendants are restored if they have a parent.
+    exclude: Annotated[list[ZnodePath], Meta(max_length=MAX_EXCLUDED_PATHS)] = []
+    # Also leave the znodes that change often as they are, such as a heartbeat or the items of a queue.
+    exclude_frequent: bool = False
+    # Delete the znodes that were created after the restored state. By default, they are only reported.
+    delete_extra: bool = False
+    # Without `before` and `at`, list the bursts that precede the one with this `before`.
+    bursts_before: ChangeId = ""
+    # Without `before` and `at`, list the bursts even after a clean deletion.
+    list_bursts: bool = False
+    # What to do with recorded ACLs that were replaced at an unknown time. 'ignore' treats them as unknown.
+    uncertain_acls: UncertainAcls = "fail"
+
+
+class HistoryDiffRequest(Request, frozen=True):
+    path: ZnodePath
+    # The time range, as Unix time in ms.
+    since: UnixMs = msgspec.field(name="from")
+    until: UnixMs = msgspec.field(name="to")
+
+
+class DiffRequest(Request, frozen=True):
+    left: ZnodePath
+    right: ZnodePath
+    # The cluster of `right`. Defaults to the current one.
+    cluster: str = ""
+    # In on-demand mode, list even more than 100,000 children.
+    list_all: bool = False
