@@ -28,10 +28,6 @@ class Upload(msgspec.Struct, frozen=True):
     length: int
     sha256: str
 
-    @property
-    def audit_parameters(self) -> dict[str, Any]:
-        return {"length": self.length, "sha256": self.sha256}
-
 
 @dataclass
 class _Reservation:

@@ -17,11 +17,11 @@ from dashboard.jobs.context import (
     BridgeClient,
     JobContext,
     JobFailedError,
-    Report,
     ResultLostError,
     format_znodes,
 )
 from dashboard.jobs.plan import Step, Steps
+from dashboard.jobs.report import ReportBuilder
 from dashboard.jobs.subtree import join_path, relative_path
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import BatchResult, Operation, Revision, RevisionResult
@@ -100,7 +100,7 @@ class Applier:
     """
 
     def __init__(
-        self, context: JobContext, report: Report, *, skips_conflicts: bool, on_progress: Callable[[], None]
+        self, context: JobContext, report: ReportBuilder, *, skips_conflicts: bool, on_progress: Callable[[], None]
     ) -> None:
         self.temporary_acls: dict[str, tuple[Write, float]] = {}
         context.temporary_acl_paths = self.temporary_acls.keys()

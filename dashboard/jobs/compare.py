@@ -11,13 +11,13 @@ from dashboard.jobs.context import (
     JobContext,
     JobFailedError,
     Outcome,
-    Report,
     format_utc,
     format_with_verb,
     format_znodes,
     shorten,
 )
 from dashboard.jobs.export_format import to_line
+from dashboard.jobs.report import ReportBuilder
 from dashboard.jobs.sources import Source
 from dashboard.jobs.subtree import ZnodeItem, is_same_acl, is_unknown_acl, merge_by_path
 from dashboard.jobs.transfer import find_differences
@@ -51,7 +51,7 @@ class SubtreeDiff:
         self._context = context
         self._left = left
         self._right = right
-        self._report = Report()
+        self._report = ReportBuilder()
         self._unknown_acl_count = 0
         # One list for each side. Entry N says whether the current path's ancestor at depth N may have children that
         # cannot be listed.
@@ -75,7 +75,7 @@ class SubtreeDiff:
         message = self._format_summary()
         if stale_since := self._context.client.stale_since:
             message += f" The ensemble is unavailable, so this is its last known state, from {format_utc(stale_since)}."
-            report.is_incomplete = True
+            report.fields.incomplete = True
         if self._unknown_acl_count:
             message += f" The ACL of {format_znodes(self._unknown_acl_count)} is unknown and was not compared."
         return Outcome("done", message, report=report.serialize(*DIFF_STATUSES))
@@ -83,7 +83,7 @@ class SubtreeDiff:
     def _compare_pair(self, left: ZnodeItem | None, right: ZnodeItem | None) -> None:
         existing = left or right
         assert existing is not None
-        self._report.is_incomplete |= any(item.unreadable or item.unlisted for item in (left, right) if item)
+        self._report.fields.incomplete |= any(item.unreadable or item.unlisted for item in (left, right) if item)
         may_be_unlisted = [
             self._may_be_unlisted(levels, existing, item)
             for levels, item in zip(self._unlisted_levels, (left, right), strict=True)
@@ -198,15 +198,15 @@ class HistoryDiff:
         self._path = path
         self._since = since
         self._until = until
-        self._report = Report()
-        self._report.is_incomplete = outage_start is not None and outage_start < until
+        self._report = ReportBuilder()
+        self._report.fields.incomplete = outage_start is not None and outage_start < until
 
     async def run(self) -> Outcome:
         report = self._report
         unknown: list[str] = []
         async for pairs, page in self._context.client.iterate_diff_pages(self._path, self._since, self._until):
             unknown = page.unknown
-            report.is_incomplete |= bool(page.gaps)
+            report.fields.incomplete |= bool(page.gaps)
             for then, now in pairs:
                 status, differs = classify_change(then, now)
                 existing = now or then
@@ -217,10 +217,10 @@ class HistoryDiff:
             self._context.raise_if_canceled()
         self._context.total = report.total
         message = self._format_summary()
-        if report.is_incomplete:
+        if report.fields.incomplete:
             message += " The start or end time falls in a history gap, so changes may be missing."
         if unknown:
-            report.is_incomplete = True
+            report.fields.incomplete = True
             names = ", ".join(map(shorten, unknown[:MAX_NAMED_SUBTREES]))
             message += (
                 " Changes in these subtrees are unknown, because Zooscope could not read them at the start or end "

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import time
 from abc import ABC, abstractmethod
-from typing import Any
 
 import msgspec
 
@@ -16,13 +15,13 @@ from dashboard.jobs.context import (
     JobContext,
     JobFailedError,
     Outcome,
-    Report,
     format_size,
     format_unrestorable,
     format_znodes,
     shorten,
 )
-from dashboard.jobs.plan import Step, Steps
+from dashboard.jobs.plan import PlanSummary, Step, Steps
+from dashboard.jobs.report import ReportBuilder, StoredReport
 from dashboard.jobs.subtree import join_path
 from dashboard.jobs.write_warnings import UNCHECKED_WARNING, WriteWarningCheck
 from zkbridge.protocol.base import ErrorInfo
@@ -41,28 +40,6 @@ ACL_RECORDING_STALLED = ErrorInfo(
 )
 
 
-class PlanSummary(msgspec.Struct):
-    """What a job needs from its dry run besides the steps. It is stored in the dry run's report, under "plan".
-
-    Attributes:
-        notes: Sentences to append to the message of the dry run, and of the job that applies it. Each has a leading
-            space.
-        obstacle: Why the plan cannot be applied.
-        parent_count: The number of missing ancestors to create.
-        inherited_from: The czxid and aversion of the nearest existing ancestor, if new znodes inherit its ACL.
-        request: The ``endpoint`` and the ``parameters`` that apply the plan. Only the user who started the dry run may
-            see them.
-    """
-
-    write_pages: int = 0
-    delete_pages: int = 0
-    notes: str = ""
-    obstacle: ErrorInfo | None = None
-    parent_count: int = 0
-    inherited_from: tuple[int, ...] = ()
-    request: dict[str, Any] = {}
-
-
 class SubtreeOperation(ABC):
     """A job that changes the subtree at ``root``. It is a dry run unless `JobContext.approved` is set.
 
@@ -77,7 +54,7 @@ class SubtreeOperation(ABC):
         self._context = context
         self._root = root
         self._target = Side(context.client, root)
-        self._report = Report()
+        self._report = ReportBuilder()
         self._report.counts.update(dict.fromkeys(statuses, 0))
         self._applier = Applier(context, self._report, skips_conflicts=skips_conflicts, on_progress=self._on_applied)
         self._writes = Steps(context.plan_storage, "writes")
@@ -146,20 +123,22 @@ class SubtreeOperation(ABC):
         summary.notes = shorten(summary.notes)
         if obstacle := summary.obstacle:
             summary.obstacle = msgspec.structs.replace(obstacle, message=shorten(obstacle.message))
-        report = self._report.serialize() | self._warnings.report() | {"plan": msgspec.to_builtins(summary)}
+        self._report.fields.warnings = self._warnings.messages or self._report.fields.warnings
+        report = self._report.serialize(plan=summary)
         return Outcome("done", f"{message}{summary.notes} Nothing was changed.", report=report)
 
-    async def _run_approved(self, approved: dict[str, Any]) -> Outcome:
-        self._summary = msgspec.convert(approved["plan"], PlanSummary)
+    async def _run_approved(self, approved: StoredReport) -> Outcome:
+        assert approved.plan is not None
+        self._summary = approved.plan
         self._writes.page_count = self._summary.write_pages
         self._deletes.page_count = self._summary.delete_pages
-        self._planned_counts = {status: approved["counts"].get(status, 0) for status in WRITE_STATUSES}
+        self._planned_counts = {status: approved.counts.get(status, 0) for status in WRITE_STATUSES}
         self._context.total = sum(self._planned_counts.values())
         self._report.inherit(approved, without=WRITE_STATUSES)
         self._context.partial_report = self._report
         if self._summary.obstacle is not None:
             raise JobFailedError(self._summary.obstacle)
-        self._report.fields["zxid"] = await self._context.client.read_zxid(self._root)
+        self._report.fields.zxid = await self._context.client.read_zxid(self._root)
         # Record all ACLs before the first deletion, instead of batch by batch. The history falls behind during a large
         # deletion, so each later batch would have to wait for it.
         recorded_count = 0
@@ -172,7 +151,7 @@ class SubtreeOperation(ABC):
         self._applier.raise_if_conflicts()
         if self._has_unrecorded_acls:
             self._summary.notes += f" {ACLS_NOT_RECORDED_NOTE}"
-            self._report.fields["warnings"] = [*self._report.fields.get("warnings", ()), ACLS_NOT_RECORDED_NOTE]
+            self._report.fields.warnings.append(ACLS_NOT_RECORDED_NOTE)
         return Outcome("done", f"{self._format_applied()}.{self._summary.notes}", report=self._report.serialize())
 
     async def _count_unrestorable(self) -> int | None:

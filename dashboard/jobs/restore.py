@@ -7,11 +7,12 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Literal
 
-import msgspec
 from msgspec.structs import replace
 from typing_extensions import override
 
+from dashboard.core.acl import mask_digest
 from dashboard.core.ages import format_age
+from dashboard.jobs.applier import Side
 from dashboard.jobs.candidates import Candidate, SkipReason
 from dashboard.jobs.context import JobContext, JobFailedError, format_utc, format_znodes
 from dashboard.jobs.new_acls import Tally
@@ -188,6 +189,8 @@ class Restore(Transfer):
 
     _source: HistorySource
     _missing_parent_hint = "Restore or create the parent first."
+    _checks_all_counters = False
+    _shows_write_times = True
 
     def __init__(
         self,
@@ -205,11 +208,15 @@ class Restore(Transfer):
         has_lost_data: bool = False,
     ) -> None:
         super().__init__(context, source, destination, rules, "Restored", delete_extra=delete_extra)
-        self._report.fields |= msgspec.to_builtins(found)
+        fields = self._report.fields
+        fields.bursts = found.bursts
+        fields.next_bursts = found.next_bursts
+        fields.warnings = found.warnings
+        fields.context = found.context
+        self._summary.frequent = found.frequent
         # Copy the restore point now. The rest of the dry run's report is copied only when the job starts, but the job
         # can fail before that, while it is queued, and its message needs the restore point.
-        if context.approved is not None:
-            self._report.fields["restore_point"] = context.approved["restore_point"]
+        fields.restore_point = (context.approved or found).restore_point
         self._applier.conflict_hint = "Review the restore again. You can then leave out the znodes that keep changing."
         self._is_in_place = destination == source.path
         self._excluded = frozenset(excluded)
@@ -228,26 +235,26 @@ class Restore(Transfer):
         self._left_out_acl_count = 0
         self._newer_count = 0
 
-    @cached_property
+    @property
     def _restore_point(self) -> RestorePoint:
-        return msgspec.convert(self._report.fields["restore_point"], RestorePoint)
+        assert self._report.fields.restore_point is not None
+        return self._report.fields.restore_point
 
     @cached_property
     def _frequent(self) -> FrequentZnodes:
         # In a restore to another path, no znode counts as frequently changed, because no application writes there.
-        report = self._context.approved or self._report.fields
-        changes = report.get("frequent", {}) if self._is_in_place else {}
-        return FrequentZnodes(msgspec.convert(changes, FrequentChanges), self._restore_point.at)
+        changes = self._summary.frequent if self._is_in_place else FrequentChanges()
+        return FrequentZnodes(changes, self._restore_point.at)
 
     @override
     def format_progress(self) -> str:
-        return super().format_progress() if "restore_point" in self._report.fields else "No time was chosen"
+        return super().format_progress() if self._report.fields.restore_point else "No time was chosen"
 
     @override
     async def _plan(self) -> str:
         # Keep the report even if the dry run fails, because it lists the other restore points that the user can choose.
         self._context.partial_report = self._report
-        if "restore_point" not in self._report.fields:
+        if self._report.fields.restore_point is None:
             raise JobFailedError(RESTORE_POINT_IS_AMBIGUOUS)
         source = self._source
         # Read every Stat first, so that Zooscope notices and records any ACL change now. If it noticed one only after
@@ -275,15 +282,13 @@ class Restore(Transfer):
                 f"The ACL of {format_znodes(self._left_out_acl_count)} that the restore leaves out has changed too, "
                 "and will not be restored. If the current ACL is wrong, set it separately."
             )
-        fields = {
-            "before_missed_write": source.before_missed_write,
-            "uncertain_acls": [f"{self._uncertain.format(key)} had {key}." for key in self._uncertain.counts],
-            # With a count, the review would offer to leave these znodes out, which `_find_obstacle` refuses.
-            "frequent_count": 0 if self._frequent.is_truncated else self._frequent_count,
-            "newer_count": self._newer_count,
-            "delete_refusal": self._delete_conditions.find_refusal(),
-        }
-        self._report.fields |= {name: value for name, value in fields.items() if value}
+        fields = self._report.fields
+        fields.before_missed_write = source.before_missed_write
+        fields.uncertain_acls = [f"{self._uncertain.format(key)} had {key}." for key in self._uncertain.counts]
+        # With a count, the review would offer to leave these znodes out, which `_find_obstacle` refuses.
+        fields.frequent_count = 0 if self._frequent.is_truncated else self._frequent_count
+        fields.newer_count = self._newer_count
+        fields.delete_refusal = self._delete_conditions.find_refusal()
         return f"This restores the state of {self._format_restore_point()}. {message}"
 
     @override
@@ -374,7 +379,7 @@ class Restore(Transfer):
                 self._uncertain.add_acl(znode.uncertain_acl, join_path(self._root, decision.path))
         elif decision.acl_origin == "unchanged":
             self._unknown_acl_count += 1
-            self._report.is_incomplete |= self._rules.fallback_acl == "fail"
+            self._report.fields.incomplete |= self._rules.fallback_acl == "fail"
             if decision.action == "same":
                 self._report.counts["same"] -= 1
                 self._report.add("unknown-acl", decision.path, is_frequent=znode.is_frequent)
@@ -392,6 +397,30 @@ class Restore(Transfer):
         # Do not compare the pzxid, so that a new child, such as a lock's or a queue's, is not a conflict.
         revision = step.revision and replace(step.revision, pzxid=None)
         return replace(step, revision=revision, allows_new_data=decision.action == "same")
+
+    @override
+    def _list_dependencies(self, decision: Decision) -> list[object]:
+        """Add the past znode, which can still change if the history had not yet caught up with the restore point."""
+        acl = decision.znode.acl if decision.sets_acl else None
+        # Mask the digests. The checksum is stored with the plan, and could otherwise be used to test guesses of a
+        # password.
+        return [*super()._list_dependencies(decision), decision.znode.mzxid, *map(mask_digest, acl or ())]
+
+    @override
+    def _approve(self, source: Side, step: Step, decision: Decision) -> Decision:
+        is_rewritten = step.allows_new_data and "data" in decision.differs
+        if not is_rewritten or step.checksum != self._compute_checksum(decision):
+            return super()._approve(source, step, decision)
+        self._check_revisions(source, step, decision)
+        was_listed_as_unknown_acl = self._rules.acl and decision.acl_origin == "unchanged"
+        if not was_listed_as_unknown_acl:
+            self._report.counts["same"] -= 1
+        self._add_row(replace(decision, differs=["data"]), "rewritten")
+        return replace(decision, action="skip")
+
+    @override
+    def _get_unrelated_source_warning(self) -> str:
+        return ""  # A restore deletes only where its source is an earlier state of the destination.
 
     @override
     def _find_keep_reason(self, extra: ZnodeItem, subtree_path: str) -> SkipReason | None:

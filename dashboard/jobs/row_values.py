@@ -7,7 +7,7 @@ has at that time.
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Literal
 
 import msgspec
 from msgspec.structs import replace
@@ -15,6 +15,7 @@ from msgspec.structs import replace
 from dashboard.core.acl import mask_digest
 from dashboard.jobs.applier import Side, find_change
 from dashboard.jobs.context import BridgeClient
+from dashboard.jobs.report import StoredReport, StoredRow
 from dashboard.jobs.subtree import ZnodeItem, is_unknown_acl, join_path
 from zkbridge.protocol.editing import AclEntry, Revision
 
@@ -46,35 +47,35 @@ class RowValues(msgspec.Struct, frozen=True):
     new: ZnodeVersion
 
 
-async def read_plan_values(report: dict[str, Any], row: dict[str, Any], target: Side, source: Side | None) -> RowValues:
+async def read_plan_values(report: StoredReport, row: StoredRow, target: Side, source: Side | None) -> RowValues:
     """Read a row of a dry run. ``source`` is None for a file. Raise `CallError` if a bridge cannot answer."""
-    side = source if source and row.get("source") else target
+    side = source if source and row.source else target
     # The revisions are the Stat fields that the dry run saw, first of the old side and then of the new side. They show
     # whether the znode has changed since. A row that would write nothing has no revisions.
-    planned = msgspec.convert(row.get("revisions", []), list[Revision | None])
-    path = join_path(side.root, row["path"])
+    planned = row.revisions
+    path = join_path(side.root, row.path)
     old = _describe("live", path, await side.client.read_znode(path), planned[:1])
-    if row["status"] in ("delete", "extra"):
+    if row.status in ("delete", "extra"):
         return RowValues(old, ZnodeVersion("live", path, exists=False))
     if source is None:
-        new = ZnodeVersion("file", row["path"], exists=True)
-    elif restore_point := report.get("restore_point"):
-        past = await source.client.read_past_znode(source.root, restore_point["before"], row["path"])
-        new = _describe("history", join_path(source.root, row["path"]), past, planned[1:])
+        new = ZnodeVersion("file", row.path, exists=True)
+    elif restore_point := report.restore_point:
+        past = await source.client.read_past_znode(source.root, restore_point.before, row.path)
+        new = _describe("history", join_path(source.root, row.path), past, planned[1:])
     else:
-        source_path = join_path(source.root, row["path"])
+        source_path = join_path(source.root, row.path)
         new = _describe("live", source_path, await source.client.read_znode(source_path), planned[1:])
-    acl = msgspec.convert(report["acls"][row["acl"]], list[AclEntry]) if "acl" in row else None
+    acl = None if row.acl is None else report.acls[row.acl]
     return RowValues(old, replace(new, acl=[] if acl and new.missing_reason else acl))
 
 
-async def read_diff_values(row: dict[str, Any], left: Side, right: Side | None) -> RowValues:
+async def read_diff_values(row: StoredRow, left: Side, right: Side | None) -> RowValues:
     """Read a row of a diff of two subtrees. ``right`` is None for a file."""
-    path = join_path(left.root, row["path"])
+    path = join_path(left.root, row.path)
     old = _describe("live", path, await left.client.read_znode(path))
     if right is None:
-        return RowValues(old, ZnodeVersion("file", row["path"], exists=row["status"] != "only-left"))
-    path = join_path(right.root, row["path"])
+        return RowValues(old, ZnodeVersion("file", row.path, exists=row.status != "only-left"))
+    path = join_path(right.root, row.path)
     return RowValues(old, _describe("live", path, await right.client.read_znode(path)))
 
 

@@ -9,32 +9,14 @@ from __future__ import annotations
 import heapq
 import posixpath
 from dataclasses import dataclass
-from typing import Any
-
-import msgspec
 
 from dashboard.jobs.context import shorten
+from dashboard.jobs.report import CounterReset
 from dashboard.jobs.subtree import ZnodeItem
 from zkbridge.protocol.znodes import get_sequence_number
 
 MAX_LISTED = 20
 MAX_NAMED_IN_MESSAGE = 3
-
-
-class CounterReset(msgspec.Struct, frozen=True):
-    """A parent whose sequence counter is lower at the destination than at the source.
-
-    Attributes:
-        next: The number that the next sequential child of ``path`` will get.
-        highest: The highest number that was already used.
-        breaks_order: Whether new children can sort before existing ones, because the destination will have a child
-            numbered ``next`` or higher. If False, the only effect is that earlier numbers are reused.
-    """
-
-    path: str
-    next: int
-    highest: int
-    breaks_order: bool
 
 
 @dataclass
@@ -66,8 +48,8 @@ class SequenceCounterCheck:
     def __init__(self, parent: str, counter: int, *, only_affected: bool = False) -> None:
         self._only_affected = only_affected
         self._ancestors = [_Parent(parent, counter)]
-        self._resets: list[CounterReset] = []
-        self._reset_count = 0
+        self.resets: list[CounterReset] = []
+        self.reset_count = 0
 
     def add(self, path: str, source: ZnodeItem, target: ZnodeItem | None, *, is_created: bool) -> None:
         """Record one source znode. ``path`` is its full destination path, and ``target`` is the znode there now."""
@@ -103,27 +85,21 @@ class SequenceCounterCheck:
         if parent.target_counter > highest:
             return
         breaks_order = parent.target_counter <= parent.highest_in_target
-        resets = [*self._resets, CounterReset(shorten(parent.path), parent.target_counter, highest, breaks_order)]
+        resets = [*self.resets, CounterReset(shorten(parent.path), parent.target_counter, highest, breaks_order)]
         # Resets that break the order are listed first.
-        self._resets = heapq.nsmallest(MAX_LISTED, resets, key=lambda reset: not reset.breaks_order)
-        self._reset_count += 1
+        self.resets = heapq.nsmallest(MAX_LISTED, resets, key=lambda reset: not reset.breaks_order)
+        self.reset_count += 1
 
     def format_warning(self) -> str:
         """Return a warning to append to the job's summary, with a leading space. Return '' if there are no resets."""
-        if not self._resets:
+        if not self.resets:
             return ""
-        parents = ", ".join(reset.path for reset in self._resets[:MAX_NAMED_IN_MESSAGE])
-        if self._reset_count > MAX_NAMED_IN_MESSAGE:
-            parents += f" and {self._reset_count - MAX_NAMED_IN_MESSAGE:,} more"
+        parents = ", ".join(reset.path for reset in self.resets[:MAX_NAMED_IN_MESSAGE])
+        if self.reset_count > MAX_NAMED_IN_MESSAGE:
+            parents += f" and {self.reset_count - MAX_NAMED_IN_MESSAGE:,} more"
         effect = (
             "New sequential children can sort before existing ones, which breaks queues and locks."
-            if self._resets[0].breaks_order
+            if self.resets[0].breaks_order
             else "If clients create sequential children there, earlier numbers are used again."
         )
         return f" Warning: the sequence counter is not preserved for {parents}. {effect}"
-
-    def report(self) -> dict[str, Any]:
-        """Return the fields to add to the job's report, or an empty dict if there are no resets."""
-        if not self._resets:
-            return {}
-        return {"counter_resets": msgspec.to_builtins(self._resets), "counter_reset_count": self._reset_count}

@@ -33,7 +33,7 @@ from dashboard.jobs.new_acls import AclReview, Exposure, ParentAcl, find_exposur
 from dashboard.jobs.operation import SubtreeOperation
 from dashboard.jobs.plan import Step
 from dashboard.jobs.sequence_counters import SequenceCounterCheck
-from dashboard.jobs.sources import FileSource, HistorySource, LiveSource, Source
+from dashboard.jobs.sources import FileSource, LiveSource, Source
 from dashboard.jobs.subtree import (
     ZnodeItem,
     has_hidden_digests,
@@ -384,8 +384,10 @@ class Transfer(SubtreeOperation):
     """
 
     _missing_parent_hint = 'Create it first, or send "parents": true.'
-    # Whether the source is an earlier state of the destination.
-    _is_in_place = False
+    # A copy can be meant to replace its source, so it also warns about a sequence counter that was already too low.
+    _checks_all_counters = True
+    # Whether a row says when the znode at the destination was last written.
+    _shows_write_times = False
 
     def __init__(
         self,
@@ -429,10 +431,6 @@ class Transfer(SubtreeOperation):
         self._retained_extra_counts: Counter[SkipReason] = Counter()
 
     @property
-    def _is_restore(self) -> bool:
-        return isinstance(self._source, HistorySource)
-
-    @property
     def _stale_since(self) -> float | None:
         return self._source.stale_since if isinstance(self._source, FileSource) else None
 
@@ -443,9 +441,8 @@ class Transfer(SubtreeOperation):
             self._summary.inherited_from = self._parent.identity
         parent_path = parent_of(self._root) or "/"
         parent = await self._context.client.get_znode(parent_path)
-        # A copy can be meant to replace its source, so it also warns about a counter that was already too low.
         counters = SequenceCounterCheck(
-            parent_path, parent.sequence_counter if parent else 0, only_affected=self._is_restore
+            parent_path, parent.sequence_counter if parent else 0, only_affected=not self._checks_all_counters
         )
         planner = Planner(self._rules, self._parent)
         with open_spool() as spool:
@@ -476,11 +473,12 @@ class Transfer(SubtreeOperation):
             self._warnings.messages.append(RECOVERY_WARNING)
         self._warnings.messages += await self._acls.list_warnings(self._context.client)
         self._warnings.messages += await list_growth_warnings(self._context.client, self._added_bytes)
-        if inherited := self._acls.list_inherited():
-            self._report.fields["inherited_acls"] = inherited
+        fields = self._report.fields
+        fields.inherited_acls = self._acls.list_inherited()
         if largest_op := self._largest_op[1]:
             await self._check_operation_size(largest_op)
-        self._report.fields |= counters.report()
+        fields.counter_resets = counters.resets
+        fields.counter_reset_count = counters.reset_count
         self._summary.parent_count = len(parent_operations)
         self._summary.obstacle = self._find_obstacle()
         self._summary.notes = self._format_notes() + self._format_remarks() + counters.format_warning()
@@ -490,17 +488,15 @@ class Transfer(SubtreeOperation):
             self._warnings.messages.append(warning)
         summary = self._format_summary()
         remarks = self._format_plan_remarks(parent_operations)
-        self._report.fields |= {
-            "summary": shorten(summary),
-            "remarks": shorten(remarks + self._format_remarks()).strip(),
-            "differing_count": self._differing_count,
-        }
+        fields.summary = shorten(summary)
+        fields.remarks = shorten(remarks + self._format_remarks()).strip()
+        fields.differing_count = self._differing_count
         error = self._get_acl_error()
         return summary + remarks + (f" {error.message} {error.hint}" if error else "")
 
     def _get_unrelated_source_warning(self) -> str:
         """Return the warning, if any, for a source that shares no path with a destination that has children."""
-        if not (self._delete_extra and self._report.counts["delete"]) or self._is_in_place:
+        if not (self._delete_extra and self._report.counts["delete"]):
             return ""
         return (
             f"The source has nothing in common with {self._root}, so it would replace the contents. Check both paths."
@@ -518,7 +514,7 @@ class Transfer(SubtreeOperation):
             self._differing_count += 1
         self._unlisted_count += znode.unlisted
         if znode.unlisted or (znode.unreadable and znode.kind != "ephemeral"):
-            self._report.is_incomplete = True
+            self._report.fields.incomplete = True
         self._add_row(decision, decision.action)
         if decision.action in ("create", "overwrite", "same") or decision.exposures:
             self._review_acl(decision)
@@ -554,7 +550,7 @@ class Transfer(SubtreeOperation):
             decision.differs,
             is_frequent=znode.is_frequent,
             mtimes=mtimes,
-            mtime_ms=target.mtime_ms if target and self._is_restore else 0,
+            mtime_ms=target.mtime_ms if target and self._shows_write_times else 0,
             revisions=[target.revision if target else None, znode.revision],
             acl=[] if status == "no-acl" or is_unknown_acl(acl) else acl,
         )
@@ -601,19 +597,12 @@ class Transfer(SubtreeOperation):
         return Step(action, decision.path, revision, source, checksum=self._compute_checksum(decision))
 
     def _compute_checksum(self, decision: Decision) -> int:
-        """Return a checksum of what a step depends on, apart from its revisions.
-
-        That is the ACL that the znode would inherit, and the source znode if it comes from the history. A past znode
-        can differ between the dry run and the job, if the history had not yet recorded everything up to the restore
-        point.
-        """
-        state: list[object] = [*decision.parent.identity] if decision.acl_origin == "inherit" else []
-        if self._is_restore:
-            acl = decision.znode.acl if decision.sets_acl else None
-            # Mask the digests. The checksum is stored with the plan, and could otherwise be used to test guesses of a
-            # password.
-            state += [decision.znode.mzxid, *map(mask_digest, acl or ())]
+        state = self._list_dependencies(decision)
         return zlib.crc32(msgspec.msgpack.encode(state)) if state else 0
+
+    def _list_dependencies(self, decision: Decision) -> list[object]:
+        """Return what a step depends on apart from its revisions: the ACL that the znode would inherit."""
+        return [*decision.parent.identity] if decision.acl_origin == "inherit" else []
 
     def _build_writes(self, step: Step, decision: Decision) -> list[Write]:
         znode = decision.znode
@@ -666,7 +655,7 @@ class Transfer(SubtreeOperation):
     async def _finish_deletes(self) -> None:
         # Refuse to delete if the source may be incomplete. That includes any unreadable znode in the source: it may
         # have children even if its Stat shows none, because that Stat can be unknown or outdated.
-        if self._delete_extra and (self._source.is_partial or self._report.is_incomplete):
+        if self._delete_extra and (self._source.is_partial or self._report.fields.incomplete):
             raise JobFailedError(SOURCE_IS_INCOMPLETE)
         await self._finish_extra()
 
@@ -735,21 +724,11 @@ class Transfer(SubtreeOperation):
 
     def _approve(self, source: Side, step: Step, decision: Decision) -> Decision:
         """Return what to do for ``step``. Raise `JobFailedError` if the current ``decision`` no longer matches it."""
-        current = decision.target.revision if decision.target else None
-        if change := find_change(step.revision, current, allows_new_data=step.allows_new_data):
-            self._stop(self._target, step.path, change)
-        if step.source and (change := find_change(step.source, decision.znode.revision)):
-            self._stop(source, step.path, change)
+        self._check_revisions(source, step, decision)
         is_included = self._include_changes and decision.action in ("overwrite", "same")
         is_same_state = step.checksum == self._compute_checksum(decision)
         if not is_same_state and decision.acl_origin == "inherit":
             self._stop(self._target, step.path, "parent-acl-changed")
-        if is_same_state and step.allows_new_data and "data" in decision.differs:
-            was_listed_as_unknown_acl = self._rules.acl and decision.acl_origin == "unchanged"
-            if not was_listed_as_unknown_acl:
-                self._report.counts["same"] -= 1
-            self._add_row(replace(decision, differs=["data"]), "rewritten")
-            return replace(decision, action="skip")
         if not is_same_state or (decision.action != step.action and not is_included):
             self._stop(source, step.path, "changed")
         # With `include_changes`, a znode may have become identical since the dry run, or stopped being so.
@@ -758,6 +737,13 @@ class Transfer(SubtreeOperation):
         if decision.action == "same":
             self._report.counts["same"] += 1
         return decision
+
+    def _check_revisions(self, source: Side, step: Step, decision: Decision) -> None:
+        current = decision.target.revision if decision.target else None
+        if change := find_change(step.revision, current, allows_new_data=step.allows_new_data):
+            self._stop(self._target, step.path, change)
+        if step.source and (change := find_change(step.source, decision.znode.revision)):
+            self._stop(source, step.path, change)
 
     def _stop(self, side: Side, path: str, change: Change) -> None:
         self._applier.add_conflict(side, path, change)

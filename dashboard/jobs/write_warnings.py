@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from typing import Any
 
 from dashboard.jobs.context import BridgeClient
 from zkbridge.protocol.groups import CLICKHOUSE_WRITE_WARNING, WriteWarning, find_write_warning
@@ -46,9 +45,6 @@ class WriteWarningCheck:
     def has_application(self, root: str) -> bool:
         """Return whether an application that warns about writes has znodes in this subtree."""
         return any(covers(root, warning.path) or covers(warning.path, root) for warning in self._known)
-
-    def report(self) -> dict[str, Any]:
-        return {"warnings": self.messages} if self.messages else {}
 
 
 async def list_growth_warnings(client: BridgeClient, added_bytes: int) -> list[str]:

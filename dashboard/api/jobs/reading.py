@@ -21,8 +21,8 @@ from dashboard.api.jobs.schemas import (
     JobResponse,
     Jobs,
     JobState,
+    Parameters,
     Plan,
-    Report,
 )
 from dashboard.api.routing import Router
 from dashboard.core import clusters, errors
@@ -31,7 +31,7 @@ from dashboard.core.job_kinds import DIFF_KINDS, PERMISSIONS_BY_KIND, TRANSFER_K
 from dashboard.jobs import models, row_values, store
 from dashboard.jobs.applier import Side
 from dashboard.jobs.context import BridgeClient
-from dashboard.jobs.operation import PlanSummary
+from dashboard.jobs.report import Report, StoredReport
 from dashboard.jobs.subtree import join_path
 from dashboard.live.access import AuthorizedHub, get_other_hubs
 from dashboard.live.hub import Hub
@@ -69,34 +69,44 @@ async def get_values(
 ) -> row_values.RowValues:
     """`row` is an index into `report.differences`. For a diff, repeat its `cluster`."""
     job = await _get_visible_job(request, id)
-    report = job.report or {}
-    has_values = job.kind in DIFF_KINDS or (job.kind in TRANSFER_KINDS and "plan" in report)
-    if job.user != request.auth.get_username() or not has_values or row >= len(report.get("differences", ())):
+    report = load_report(job)
+    has_values = job.kind in DIFF_KINDS or (job.kind in TRANSFER_KINDS and report.plan is not None)
+    if job.user != request.auth.get_username() or not has_values or row >= len(report.differences):
         message = "This is not a row of your own diff, or of your dry run of a copy, move, import, upload or restore."
         raise RequestError(errors.make_error("bad-request", message))
-    difference = report["differences"][row]
-    parameters = job.parameters
+    difference = report.differences[row]
+    parameters = load_parameters(job)
     client = other_client = BridgeClient(actions.get_hub(request))
-    if "cluster" in parameters:  # The parameters do not name a private cluster.
-        name = report["plan"]["request"]["parameters"]["cluster"] if job.kind == "subtree.copy" else cluster
+    if parameters.cluster:  # The parameters do not name a private cluster.
+        name = report.plan.request["cluster"] if report.plan else cluster
         other_client = (await get_remote_subtree(request, name, "/")).connect()
     if job.kind == "subtree.diff-history":
-        path = join_path(job.path, difference["path"])
-        return await row_values.read_history_diff_values(client, path, parameters["from"], parameters["to"])
+        path = join_path(job.path, difference.path)
+        since, until = cast(tuple[float, float], (parameters.since, parameters.to))
+        return await row_values.read_history_diff_values(client, path, since, until)
     if job.kind in DIFF_KINDS:
-        right = Side(other_client, parameters["right"]) if job.kind == "subtree.diff" else None
+        right = Side(other_client, str(parameters.right)) if job.kind == "subtree.diff" else None
         return await row_values.read_diff_values(difference, Side(client, job.path), right)
-    source = None if job.kind in ("subtree.import", "subtree.upload") else Side(client, parameters["path"])
-    target = Side(other_client, parameters.get("to") or job.path)
+    source = None if job.kind in ("subtree.import", "subtree.upload") else Side(client, str(parameters.path))
+    target = Side(other_client, str(parameters.to or job.path))
     return await row_values.read_plan_values(report, difference, target, source)
 
 
+def load_parameters(job: models.Job) -> Parameters:
+    return msgspec.convert(job.parameters, Parameters)
+
+
+def load_report(job: models.Job) -> StoredReport:
+    """Return the job's report, or an empty one if it has none."""
+    return msgspec.convert(job.report, StoredReport) if job.report else StoredReport({}, [], truncated=False)
+
+
 def _serialize_plan(job: models.Job) -> Plan | None:
-    summary = msgspec.convert((job.report or {}).get("plan", {}), PlanSummary)
-    if not summary.request or job.is_used or timezone.now() > get_expiry(job):
+    summary = load_report(job).plan
+    if summary is None or job.is_used or timezone.now() > get_expiry(job):
         return None
-    endpoint = summary.request["endpoint"]
-    parameters = summary.request["parameters"] | {"dry_run_id": str(job.pk)}
+    endpoint = f"/api/jobs/{job.kind.removeprefix('subtree.')}"
+    parameters = summary.request | {"dry_run_id": str(job.pk)}
     return Plan(
         endpoint, parameters, endpoint in settings.UPLOADS, get_expiry(job).timestamp() * 1000, summary.obstacle
     )
@@ -165,9 +175,10 @@ def _omit_private_details(request: ApiRequest, job: models.Job) -> models.Job:
     if job.user == request.auth.get_username():
         return job
     cluster = clusters.get_cluster(request)
-    if cluster.hidden or cluster.redacted or job.parameters.get("cluster") == store.PRIVATE_CLUSTER:
+    other_cluster = load_parameters(job).cluster
+    if cluster.hidden or cluster.redacted or other_cluster == store.PRIVATE_CLUSTER:
         job.path, job.message, job.parameters, job.problem, job.report = "", "", {}, None, {}
-    elif "cluster" in job.parameters:
+    elif other_cluster:
         job.report = {}
     return job
 
@@ -179,7 +190,7 @@ def serialize_job(job: models.Job) -> Job:
         kind=cast(JobKind, job.kind),
         user=job.user,
         path=job.path,
-        parameters=job.parameters,
+        parameters=load_parameters(job),
         state=cast(JobState, job.state),
         done=job.done,
         total=job.total,

@@ -15,10 +15,13 @@ from dashboard.api.znodes import (
     AclEntries,
 )
 from dashboard.core.job_kinds import JobKind
+from dashboard.jobs.acls import Mode
+from dashboard.jobs.report import Report
 from dashboard.jobs.restore import UncertainAcls
 from dashboard.jobs.transfer import ExistingAcls, FallbackAcl, TransferRules
 from zkbridge.protocol.base import ErrorInfo, Message, Request, UnixMs, ZnodePath
-from zkbridge.protocol.history import Burst, ChangeId, RestoreContext, RestorePoint
+from zkbridge.protocol.editing import AclEntry
+from zkbridge.protocol.history import ChangeId
 from zkbridge.protocol.topics import MAX_PATH_DEPTH
 
 MAX_EXCLUDED_PATHS = 1_000
@@ -29,101 +32,54 @@ EphemeralPolicy = Literal["skip", "persistent"]
 Count = Annotated[int, Meta(ge=1, lt=1 << 31)]
 
 
-class Difference(Message, frozen=True):
-    """One znode in a job's report.
+class Parameters(Message, frozen=True, forbid_unknown_fields=True):
+    """What a job was asked to do. It has the fields of the request for its kind of job, without any secrets.
 
-    ``path`` is relative to the root of the subtree. ``differs`` lists the differences or, for a skipped znode, the
-    reason for skipping it. ``source`` is true if the znode is in the source of a copy or move.
+    A dry run approves only a job with the same parameters.
     """
 
-    path: str
-    status: str
-    differs: list[str] = []
-    source: bool = False
-    # For a restore: whether an application keeps changing the znode. Such rows come last.
-    frequent: bool = False
-    # For the dry run of a restore: whether a newer znode has had children but has none now, like an idle lock.
-    had_children: bool = False
-    # For the dry run of a restore: the last write of a znode that differs or would be deleted, in Unix ms.
-    mtime: int = 0
-    # For the import of a last known state: the last write in the file and in the cluster, in Unix ms, or 0 if unknown.
-    mtimes: list[int] = []
-
-
-class CounterReset(Struct):
-    """A parent znode whose sequence counter is not preserved.
-
-    The next sequential child of ``path`` will get the number ``next``, although numbers up to ``highest`` have already
-    been used.
-    ``breaks_order`` is true if the new child can sort before an existing one.
-    """
-
-    path: str
-    next: int
-    highest: int
-    breaks_order: bool
-
-
-class Restorable(Struct):
-    """How many of the znodes selected for deletion could later be restored from the history.
-
-    ``data`` counts the znodes whose current data is recorded, and ``acls`` counts those whose full ACL is recorded.
-    ``unchecked`` counts the znodes that were not compared with the history, because the subtree is large.
-    """
-
-    data: int
-    acls: int
-    unchecked: int
-
-
-class Report(Message, frozen=True):
-    """The differences that a job found. ``truncated`` is true if only some of them are listed.
-
-    ``counter_reset_count`` is the number of parents whose sequence counter is not preserved. ``counter_resets`` lists
-    the first few of them.
-    """
-
-    counts: dict[str, int]
-    differences: list[Difference]
-    truncated: bool
-    # Whether something was not copied or not compared, because it is unreadable or was not recorded.
-    incomplete: bool = False
-    counter_resets: list[CounterReset] = []
-    counter_reset_count: int = 0
-    # What to consider first, such as what the application that owns the znodes says about changing them.
-    warnings: list[str] = []
-    # For the dry run of a copy, move, import, upload or restore: what it would do, in one sentence.
-    summary: str = ""
-    # For the same dry runs: what the rows do not show.
-    remarks: str = ""
-    # For the same dry runs: the number of existing znodes that differ, whatever happens to them.
-    differing_count: int = 0
-    # For a dry run: one sentence for each ACL that new znodes would inherit.
-    inherited_acls: list[str] = []
-    # For a job that applies a dry run: the zxid of the last transaction before the job started.
-    zxid: str = ""
-    # For a filtered delete: the reference time for computing the ages of znodes.
-    as_of: int = 0
-    # For a filtered delete: how many of the selected znodes could be restored.
-    restorable: Restorable | None = None
-    # For a restore: the moment that it goes back to, or else the bursts of changes to choose from, newest first.
-    restore_point: RestorePoint | None = None
-    bursts: list[Burst] = []
-    # If there may be earlier bursts, the `bursts_before` that lists them. In a busy subtree, `bursts` can be empty.
-    next_bursts: str = ""
-    # For the dry run of a restore: the changes just before `restore_point`, which stay.
-    context: RestoreContext | None = None
-    # For a restore: the number of znodes that differ and change often, whether or not they are left out.
-    # It is absent if there are too many such znodes to mark them all.
-    frequent_count: int = 0
-    # For a restore: the number of newer znodes that `delete_extra` deletes, or would delete.
-    newer_count: int = 0
-    # For a restore: why `delete_extra` is not possible.
-    delete_refusal: str = ""
-    # For a restore: if values were missed, the `before` that precedes those writes.
-    before_missed_write: str = ""
-    # For a restore: one sentence for each recorded ACL that was replaced at an unknown time.
-    uncertain_acls: list[str] = []
+    path: str | None = None
+    dry_run: bool | None = None
+    dry_run_id: str | None = None
+    list_all: bool | None = None
+    skip_acl_recording: bool | None = None
+    include_changes: bool | None = None
+    # The destination of a transfer, or the end of a diff's time range.
+    to: str | float | None = None
+    since: float | None = msgspec.field(name="from", default=None)
+    left: str | None = None
+    right: str | None = None
+    # The other cluster of a copy or a diff. A private cluster is not named, and only `cluster_id` tells it apart.
+    cluster: str | None = None
+    cluster_id: str | None = None
+    # The size in bytes and the digest of an uploaded file.
+    length: int | None = None
+    sha256: str | None = None
+    directory: str | None = None
+    existing: ExistingPolicy | None = None
+    ephemerals: EphemeralPolicy | None = None
+    # Whether a transfer copies ACLs, or the entries of an ACL change, which are masked and identified by `acl_id`.
+    acl: bool | list[AclEntry] | None = None
+    acl_id: str | None = None
+    mode: Mode | None = None
+    force: bool | None = None
+    fallback_acl: FallbackAcl | None = None
+    existing_acls: ExistingAcls | None = None
+    expose_data: bool | None = None
+    parents: bool | None = None
+    delete_extra: bool | None = None
+    exclude: list[str] | None = None
+    before: str | None = None
+    at: float | None = None
+    exclude_frequent: bool | None = None
+    uncertain_acls: UncertainAcls | None = None
+    pattern: str | None = None
+    syntax: str | None = None
+    older_than_seconds: int | None = None
+    keep_newest: int | None = None
+    depth: int | None = None
+    recursive: bool | None = None
+    include_ephemerals: bool | None = None
 
 
 class Plan(Struct):
@@ -149,7 +105,7 @@ class Job(Message, frozen=True, kw_only=True):
     kind: JobKind
     user: str
     path: str
-    parameters: dict[str, Any]
+    parameters: Parameters
     state: JobState
     done: int
     total: int | None = None
@@ -253,12 +209,24 @@ class MoveRequest(DestinationRequest, frozen=True, kw_only=True):
     confirm: str = ""
 
 
+class ImportRequest(TransferRequest, frozen=True, kw_only=True):
+    path: ZnodePath | None = None  # type: ignore[assignment]
+    parents: bool = False
+    delete_extra: bool = False
+
+
+class UploadRequest(JobRequest, frozen=True, kw_only=True):
+    directory: Annotated[str, Meta(max_length=1_000)] = ""
+    fallback_acl: Literal["inherit", "open"] = "inherit"
+    delete_extra: bool = False
+
+
 class RecursiveAclRequest(JobRequest, frozen=True, kw_only=True):
     # Must equal `path`, to confirm the change. Required unless `dry_run` is true.
     confirm: str = ""
     acl: AclEntries
     # 'replace' overwrites each ACL with `acl`. 'add' and 'remove' grant or revoke the permissions listed in `acl`.
-    mode: Literal["replace", "add", "remove"]
+    mode: Mode
     # Allow removing the last ADMIN permission, after which nobody can change the ACL.
     force: bool = False
 

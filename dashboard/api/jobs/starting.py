@@ -6,33 +6,40 @@ import asyncio
 import contextlib
 import hashlib
 from collections.abc import Callable
-from typing import Annotated, Any, Literal
+from typing import Any
 
 import msgspec
-from django.conf import settings
 from django.utils import timezone
 from django.utils.crypto import salted_hmac
-from msgspec import Meta
+from msgspec.structs import asdict, replace
 
 from dashboard.accounts import identity_rate_limit, permissions
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.accounts.viewers import get_quota_owner
 from dashboard.api import actions
-from dashboard.api.jobs.reading import RemoteSubtree, find_job, get_expiry, get_remote_subtree, serialize_job
+from dashboard.api.jobs.reading import (
+    RemoteSubtree,
+    find_job,
+    get_expiry,
+    get_remote_subtree,
+    load_parameters,
+    load_report,
+    serialize_job,
+)
 from dashboard.api.jobs.schemas import (
     CopyRequest,
     DeleteRequest,
-    DestinationRequest,
     DiffRequest,
-    EphemeralPolicy,
-    ExistingPolicy,
     FilteredDeleteRequest,
     HistoryDiffRequest,
+    ImportRequest,
     JobRequest,
     JobResponse,
     MoveRequest,
+    Parameters,
     RecursiveAclRequest,
     RestoreRequest,
+    UploadRequest,
 )
 from dashboard.api.point_in_time import (
     check_not_set_aside,
@@ -67,7 +74,7 @@ from dashboard.jobs.operation import SubtreeOperation
 from dashboard.jobs.restore import Restore
 from dashboard.jobs.runner import JobWork
 from dashboard.jobs.sources import ExportableSource, FileSource, HistorySource, LiveSource
-from dashboard.jobs.transfer import ExistingAcls, FallbackAcl, Transfer, TransferRules
+from dashboard.jobs.transfer import Transfer
 from dashboard.jobs.upload import DirectoryUpload, ZipSource
 from dashboard.live.access import wait_for_binding
 from zkbridge.common.clusters import Cluster
@@ -89,7 +96,7 @@ diff_uploads = UploadSpace()
 async def delete(request: ApiRequest, body: DeleteRequest) -> JobResponse:
     _check_confirmation(body, body.confirm)
     await _check_permissions(request.auth, "subtree.delete", _validate_non_root_path(body.path))
-    parameters = {"path": body.path, "include_changes": body.include_changes}
+    parameters = _extract_parameters(body)
 
     def create_work(context: JobContext) -> Deletion:
         return Deletion(context, body.path, include_changes=body.include_changes)
@@ -112,8 +119,7 @@ async def delete_filtered(request: ApiRequest, body: FilteredDeleteRequest) -> J
     delete_filter = DeleteFilter(
         pattern, body.older_than_seconds, body.keep_newest or 0, body.depth, body.recursive, body.include_ephemerals
     )
-    parameters = msgspec.structs.asdict(body)
-    del parameters["dry_run_id"], parameters["confirm"], parameters["list_all"], parameters["skip_acl_recording"]
+    parameters = _extract_parameters(body)
 
     def create_work(context: JobContext) -> FilteredDeletion:
         return FilteredDeletion(context, body.path, delete_filter)
@@ -132,11 +138,11 @@ async def copy(request: ApiRequest, body: CopyRequest) -> JobResponse:
         destination = await get_remote_subtree(request, body.cluster, body.to)
     user = request.auth if destination is None else destination.user
     await _check_permissions(user, "subtree.copy", body.to, body.delete_extra)
-    parameters = {**_audit_parameters(body), "delete_extra": body.delete_extra, "include_changes": body.include_changes}
+    parameters = replace(_extract_parameters(body), cluster=None)
     if destination is not None:
-        parameters["cluster"] = _format_cluster(destination.cluster)
         # Private clusters share one label, which must not let the dry run for one of them approve a copy to another.
-        parameters["cluster_id"] = salted_hmac("cluster", destination.cluster.name + body.to).hexdigest()[:16]
+        cluster_id = salted_hmac("cluster", destination.cluster.name + body.to).hexdigest()[:16]
+        parameters = replace(parameters, cluster=_format_cluster(destination.cluster), cluster_id=cluster_id)
     topmost_parent = await _get_topmost_parent(user, "subtree.copy", body.to, body.parents)
 
     def create_work(context: JobContext) -> Transfer:
@@ -173,7 +179,7 @@ async def move(request: ApiRequest, body: MoveRequest) -> JobResponse:
     _check_disjoint(body.path, body.to)
     for path in (body.path, body.to):
         await _check_permissions(request.auth, "subtree.move", _validate_non_root_path(path))
-    parameters = _audit_parameters(body)
+    parameters = _extract_parameters(body)
     topmost_parent = await _get_topmost_parent(request.auth, "subtree.move", body.to, body.parents)
 
     def create_work(context: JobContext) -> Move:
@@ -193,17 +199,19 @@ async def set_acl(request: ApiRequest, body: RecursiveAclRequest) -> JobResponse
         await identity_rate_limit.count_acl_attempts(request, body.path, entries)
     if any(map(acl.is_masked, entries)):
         entries = await _unmask_digests(request, body.path, entries)
-    masked_acl = [{**msgspec.to_builtins(ace), "id": acl.mask_digest(ace).id} for ace in entries]
-    parameters: dict[str, Any] = {"path": body.path, "acl": masked_acl, "mode": body.mode}
-    # The masked entries would let a dry run approve another password.
-    parameters["acl_id"] = salted_hmac("acl", msgspec.json.encode([request.auth.get_username(), entries])).hexdigest()
-    if body.force:
-        parameters["force"] = True
+    parameters = Parameters(
+        path=body.path,
+        acl=list(map(acl.mask_digest, entries)),
+        # The masked entries would let a dry run approve another password.
+        acl_id=salted_hmac("acl", msgspec.json.encode([request.auth.get_username(), entries])).hexdigest(),
+        mode=body.mode,
+        force=body.force or None,
+    )
 
     def create_work(context: JobContext) -> AclChange:
         return AclChange(context, body.path, entries, body.mode, force=body.force)
 
-    body = msgspec.structs.replace(body, acl=list(map(_omit_password, body.acl)))
+    body = replace(body, acl=list(map(_omit_password, body.acl)))
     return await start_operation(request, "subtree.acl", body, parameters, create_work)
 
 
@@ -215,62 +223,38 @@ def _omit_password(entry: AclEntryRequest) -> AclEntryRequest:
 
 
 @router.post("/import", status=202, summary="Import an export file")
-async def import_(
-    request: ApiRequest,
-    path: ZnodePath | None = None,
-    existing: ExistingPolicy = "fail",
-    ephemerals: EphemeralPolicy = "skip",
-    acl: bool = True,
-    fallback_acl: FallbackAcl = "fail",
-    existing_acls: ExistingAcls = "fail",
-    expose_data: bool = False,
-    parents: bool = False,
-    delete_extra: bool = False,
-    dry_run: bool = False,
-    dry_run_id: str = "",
-    list_all: bool = False,
-    skip_acl_recording: bool = False,
-) -> JobResponse:
+async def import_(request: ApiRequest, query: ImportRequest) -> JobResponse:
     """If `path` is omitted, znodes are imported at their original paths. See `zooscope docs export-format`.
 
     If `delete_extra` is true, znodes that are not in the file are deleted.
 
     Send the file with `dry_run` first, and then again with that job's ID as `dry_run_id`.
     """
+    path = query.path
     if path is None:
         await permissions.require_anywhere(request.auth, PERMISSIONS_BY_KIND["subtree.import"])
     else:
-        await _check_permissions(request.auth, "subtree.import", path, delete_extra)
+        await _check_permissions(request.auth, "subtree.import", path, query.delete_extra)
     async with import_uploads.receive(request) as upload:
-        source = FileSource(upload.file, acl=acl)
+        source = FileSource(upload.file, acl=query.acl)
         if path is None:
             path = await _get_original_path(source)
-            await _check_permissions(request.auth, "subtree.import", path, delete_extra)
-        rules = TransferRules(existing, ephemerals, acl, fallback_acl, existing_acls, expose_data)
-        parameters = {
-            "path": path,
-            **msgspec.structs.asdict(rules),
-            "parents": parents,
-            "delete_extra": delete_extra,
-            **upload.audit_parameters,
-        }
-        topmost_parent = await _get_topmost_parent(request.auth, "subtree.import", path, parents)
+            await _check_permissions(request.auth, "subtree.import", path, query.delete_extra)
+        parameters = replace(_extract_parameters(query), path=path, length=upload.length, sha256=upload.sha256)
+        topmost_parent = await _get_topmost_parent(request.auth, "subtree.import", path, query.parents)
 
         def create_work(context: JobContext) -> Transfer:
             return Transfer(
                 context,
                 source,
                 path,
-                rules,
+                query.rules,
                 "Imported",
-                delete_extra=delete_extra,
+                delete_extra=query.delete_extra,
                 topmost_parent=topmost_parent,
             )
 
-        body = JobRequest(
-            path=path, dry_run=dry_run, dry_run_id=dry_run_id, list_all=list_all, skip_acl_recording=skip_acl_recording
-        )
-        return await start_operation(request, "subtree.import", body, parameters, create_work)
+        return await start_operation(request, "subtree.import", query, parameters, create_work, path=path)
 
 
 async def _get_original_path(source: FileSource) -> str:
@@ -285,17 +269,7 @@ async def _get_original_path(source: FileSource) -> str:
 
 
 @router.post("/upload", status=202, summary="Upload a zip of files")
-async def upload_zip(
-    request: ApiRequest,
-    path: ZnodePath,
-    directory: Annotated[str, Meta(max_length=1_000)] = "",
-    fallback_acl: Literal["inherit", "open"] = "inherit",
-    delete_extra: bool = False,
-    dry_run: bool = False,
-    dry_run_id: str = "",
-    list_all: bool = False,
-    skip_acl_recording: bool = False,
-) -> JobResponse:
+async def upload_zip(request: ApiRequest, query: UploadRequest) -> JobResponse:
     """Writes each file to a znode under `path`, like `solr zk upconfig`.
 
     Set `directory` to upload only one directory of the zip file. New znodes inherit the ACL of their parent, unless
@@ -303,33 +277,24 @@ async def upload_zip(
 
     Send the file with `dry_run` first, and then again with that job's ID as `dry_run_id`.
     """
-    await _check_permissions(request.auth, "subtree.upload", path, delete_extra)
-    if delete_extra:
-        _validate_non_root_path(path)
-    topmost_parent = await _get_topmost_parent(request.auth, "subtree.upload", path, parents=True)
+    await _check_permissions(request.auth, "subtree.upload", query.path, query.delete_extra)
+    if query.delete_extra:
+        _validate_non_root_path(query.path)
+    topmost_parent = await _get_topmost_parent(request.auth, "subtree.upload", query.path, parents=True)
     async with import_uploads.receive(request) as upload:
-        parameters = {
-            "path": path,
-            "directory": directory,
-            "fallback_acl": fallback_acl,
-            "delete_extra": delete_extra,
-            **upload.audit_parameters,
-        }
+        parameters = replace(_extract_parameters(query), length=upload.length, sha256=upload.sha256)
 
         def create_work(context: JobContext) -> DirectoryUpload:
             return DirectoryUpload(
                 context,
-                ZipSource(upload.file, directory),
-                path,
-                fallback_acl=fallback_acl,
-                delete_extra=delete_extra,
+                ZipSource(upload.file, query.directory),
+                query.path,
+                fallback_acl=query.fallback_acl,
+                delete_extra=query.delete_extra,
                 topmost_parent=topmost_parent,
             )
 
-        body = JobRequest(
-            path=path, dry_run=dry_run, dry_run_id=dry_run_id, list_all=list_all, skip_acl_recording=skip_acl_recording
-        )
-        return await start_operation(request, "subtree.upload", body, parameters, create_work)
+        return await start_operation(request, "subtree.upload", query, parameters, create_work)
 
 
 @router.post("/restore", status=202, summary="Restore a subtree from the history")
@@ -347,12 +312,10 @@ async def restore(request: ApiRequest, body: RestoreRequest) -> JobResponse:
         before = found.restore_point.before if found.restore_point else ""
     else:  # Restore the state that was reviewed, even after another deletion.
         found = FoundRestorePoint()
-        reviewed = (await _get_dry_run(request, body.dry_run_id)).parameters.get("before", "")
+        reviewed = load_parameters(await _get_dry_run(request, body.dry_run_id)).before or ""
         before = body.before if body.before and body.at is None else reviewed
     is_before_loss = found.restore_point is not None and await has_lost_data(request, found.restore_point.at)
-    parameters = {name: value for name, value in msgspec.structs.asdict(body).items() if value is not None}
-    for name in ("dry_run_id", "list_all", "skip_acl_recording", "bursts_before", "list_bursts"):
-        del parameters[name]
+    parameters = replace(_extract_parameters(body), before=before)
 
     def create_work(context: JobContext) -> Transfer:
         source = HistorySource(context.client, body.path, before, acl=body.acl)
@@ -370,7 +333,6 @@ async def restore(request: ApiRequest, body: RestoreRequest) -> JobResponse:
             has_lost_data=is_before_loss,
         )
 
-    parameters["before"] = before
     return await start_operation(
         request, "subtree.restore", body, parameters, create_work, path=to, audited=not body.dry_run
     )
@@ -410,11 +372,11 @@ async def _find_restore_point(request: ApiRequest, body: RestoreRequest) -> Foun
 async def diff(request: ApiRequest, body: DiffRequest) -> JobResponse:
     for path in (body.left, body.right):
         _validate_diff_path(path)
-    parameters = {"left": body.left, "right": body.right}
+    parameters = Parameters(left=body.left, right=body.right)
     other = None
     if body.cluster not in ("", clusters.get_cluster(request).name):
         other = await get_remote_subtree(request, body.cluster, body.right)
-        parameters["cluster"] = _format_cluster(other.cluster)
+        parameters = replace(parameters, cluster=_format_cluster(other.cluster))
 
     def create_work(context: JobContext) -> SubtreeDiff:
         # Two clusters are compared only while both are available, because a report has room for only one outage.
@@ -443,7 +405,7 @@ async def diff_file(request: ApiRequest, path: ZnodePath, list_all: bool = False
             right = FileSource(upload.file, acl=True)
             return SubtreeDiff(context, left, right)
 
-        parameters = {"left": path, **upload.audit_parameters}
+        parameters = Parameters(left=path, length=upload.length, sha256=upload.sha256)
         return await start_job(
             request, "subtree.diff-file", path, parameters, create_work, audited=False, list_all=list_all
         )
@@ -453,7 +415,7 @@ async def diff_file(request: ApiRequest, path: ZnodePath, list_all: bool = False
 async def diff_history(request: ApiRequest, body: HistoryDiffRequest) -> JobResponse:
     """To download the diff as a file that also includes the znode data, use `GET /api/history/diff`."""
     _validate_diff_path(body.path)
-    parameters = {"left": body.path, "from": body.since, "to": body.until}
+    parameters = Parameters(left=body.path, since=body.since, to=body.until)
     status = await actions.read_topic(request, "status", Status)
     await check_not_set_aside(request, body.since)
 
@@ -482,8 +444,10 @@ async def _unmask_digests(request: ApiRequest, path: str, entries: list[AclEntry
         raise RequestError(errors.make_error("bad-acl", str(error), "Nothing was changed.")) from None
 
 
-def _audit_parameters(body: DestinationRequest) -> dict[str, Any]:
-    return {"path": body.path, "to": body.to, **msgspec.structs.asdict(body.rules), "parents": body.parents}
+def _extract_parameters(body: JobRequest) -> Parameters:
+    """Return the fields that the request for a dry run has in common with the request that applies it."""
+    varying = ("dry_run", "dry_run_id", "confirm", "list_all", "skip_acl_recording", "bursts_before", "list_bursts")
+    return Parameters(**{name: value for name, value in asdict(body).items() if name not in varying})
 
 
 async def _get_topmost_parent(user: permissions.AnyUser, kind: JobKind, path: str, parents: bool) -> str | None:
@@ -552,7 +516,7 @@ async def start_operation(
     request: ApiRequest,
     kind: JobKind,
     body: JobRequest,
-    parameters: dict[str, Any],
+    parameters: Parameters,
     create_operation: Callable[[JobContext], SubtreeOperation],
     *,
     path: str = "",
@@ -565,28 +529,29 @@ async def start_operation(
         body: It is stored with the plan, so it must not contain secrets.
         path: The path of the job, if it is not that of ``body``.
     """
-    parameters = parameters | {"dry_run": True}
+    parameters = replace(parameters, dry_run=True)
     approved = None
     list_all = body.list_all
     if not body.dry_run:
         dry_run = await _get_dry_run(request, body.dry_run_id)
-        list_all |= dry_run.parameters.pop("list_all", False)
-        if (dry_run.kind, dry_run.parameters) != (kind, parameters):
+        reviewed = load_parameters(dry_run)
+        list_all |= bool(reviewed.list_all)
+        if (dry_run.kind, replace(reviewed, list_all=None)) != (kind, parameters):
             message = "The request differs from the dry run."
             raise RequestError(errors.make_error("bad-request", message, "Start another dry run."))
         if dry_run.binding != await _read_binding(request, destination):
             message = "The connect string or the credentials have changed since the dry run, or a bridge is down."
             hint = "Nothing was changed. Start another dry run and review its report."
             raise RequestError(errors.make_error("invalid-state", message, hint))
-        approved = dry_run.report
-        parameters |= {"dry_run": False, "dry_run_id": body.dry_run_id}
-        if body.skip_acl_recording:
-            parameters["skip_acl_recording"] = True
+        approved = load_report(dry_run)
+        parameters = replace(
+            parameters, dry_run=False, dry_run_id=body.dry_run_id, skip_acl_recording=body.skip_acl_recording or None
+        )
 
     def create_work(context: JobContext) -> SubtreeOperation:
         context.approved = approved
         context.skips_acl_recording = body.skip_acl_recording
-        context.request = _describe_request(request, kind, body)
+        context.request = _describe_request(body)
         return create_operation(context)
 
     return await start_job(
@@ -601,12 +566,11 @@ async def start_operation(
     )
 
 
-def _describe_request(request: ApiRequest, kind: JobKind, body: JobRequest) -> dict[str, Any]:
-    endpoint = f"/api/jobs/{kind.removeprefix('subtree.')}"
-    parameters = request.GET.dict() if endpoint in settings.UPLOADS else msgspec.to_builtins(body)
-    parameters.pop("dry_run", None)
-    parameters.pop("skip_acl_recording", None)  # The request that applies the plan decides this.
-    return {"endpoint": endpoint, "parameters": parameters | ({"confirm": ""} if hasattr(body, "confirm") else {})}
+def _describe_request(body: JobRequest) -> dict[str, Any]:
+    """Return the value for `PlanSummary.request`."""
+    # The request that applies the plan decides whether to skip the ACL recording.
+    fields: dict[str, Any] = msgspec.to_builtins(replace(body, dry_run=False, skip_acl_recording=False))
+    return fields | ({"confirm": ""} if hasattr(body, "confirm") else {})
 
 
 async def _read_binding(request: ApiRequest, destination: RemoteSubtree | None) -> str:
@@ -625,7 +589,7 @@ async def _get_dry_run(request: ApiRequest, id: str) -> models.Job:
     if (
         job is None
         or job.user != request.auth.get_username()
-        or "plan" not in (job.report or {})
+        or load_report(job).plan is None
         or store.is_withheld(job, clusters.get_cluster(request))
     ):
         message = "This job requires the ID of a dry run that you have completed."
@@ -642,7 +606,7 @@ async def start_job(
     request: ApiRequest,
     kind: JobKind,
     path: str,
-    parameters: dict[str, Any],
+    parameters: Parameters,
     create_work: WorkFactory,
     *,
     audited: bool = True,
@@ -664,7 +628,7 @@ async def start_job(
                     request=request,
                     kind=kind,
                     path=path,
-                    parameters=parameters | ({"list_all": True} if list_all else {}),
+                    parameters=replace(parameters, list_all=list_all or None),
                     create_work=create_work,
                     audited=audited,
                     destination=destination,
@@ -679,7 +643,7 @@ async def _start_job(
     request: ApiRequest,
     kind: JobKind,
     path: str,
-    parameters: dict[str, Any],
+    parameters: Parameters,
     create_work: WorkFactory,
     audited: bool,
     destination: RemoteSubtree | None,
@@ -690,11 +654,11 @@ async def _start_job(
         cluster=clusters.get_cluster(request).name,
         binding=await _read_binding(request, destination),
         path=path,
-        parameters=parameters,
+        parameters=msgspec.to_builtins(parameters),
         worker=runner.WORKER_ID,
     )
     if destination is not None:
-        destination_parameters = {**parameters, "from": _format_cluster(clusters.get_cluster(request))}
+        destination_parameters = {**job.parameters, "from": _format_cluster(clusters.get_cluster(request))}
         if clusters.get_cluster(request).private:
             del destination_parameters["path"]
         job.target_audit_entry = actions.build_audit_entry(
@@ -702,8 +666,8 @@ async def _start_job(
         )
     if audited:
         if destination is not None and destination.cluster.private:
-            parameters = {name: value for name, value in parameters.items() if name != "to"}
-        job.audit_entry = actions.build_audit_entry(request, kind, path, parameters)
+            parameters = replace(parameters, to=None)
+        job.audit_entry = actions.build_audit_entry(request, kind, path, msgspec.to_builtins(parameters))
         connections = getattr(request, "scope", {}).get("connections")
         with actions.handle_audit_errors(job.audit_entry):
             async with connections.exclude_changes() if connections else contextlib.nullcontext():
@@ -712,7 +676,7 @@ async def _start_job(
         await store.create(job)
     try:
         client = BridgeClient(actions.get_hub(request)) if destination is None else destination.connect()
-        client.list_all = "list_all" in parameters
+        client.list_all = bool(parameters.list_all)
         slot = runner.job_slots.enqueue(get_quota_owner(job.user))
     except CapacityError:
         raise await _abort_job(job, runner.QUEUE_FULL) from None

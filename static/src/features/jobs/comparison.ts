@@ -96,7 +96,7 @@ async function loadFromTwoClusters(api: ApiClient, job: Job, row: Difference, cl
   return {
     kind: "two-clusters",
     left: toSide(job.path, ok ? value.old : undefined),
-    right: toSide(job.parameters["right"], ok ? value.new : undefined),
+    right: toSide(job.parameters.right, ok ? value.new : undefined),
   };
 }
 

@@ -105,10 +105,10 @@ export class JobService extends Observable {
       this.startedJobCount += 1;
       const { cluster } = (request as { body?: { cluster?: string } }).body ?? {};
       if (cluster) this.otherClusters.set(job.id, cluster);
-      if (!job.parameters["dry_run_id"]) this.restarts.set(job.id, () => this.start(path, withListAll(request)));
+      if (!job.parameters.dry_run_id) this.restarts.set(job.id, () => this.start(path, withListAll(request)));
       const others = this.all
         .filter(({ id }) => id !== job.id)
-        .map((other) => (other.id === job.parameters["dry_run_id"] ? withoutPlan(other) : other));
+        .map((other) => (other.id === job.parameters.dry_run_id ? withoutPlan(other) : other));
       this.setJobs([job, ...others]);
     }
     return outcome;

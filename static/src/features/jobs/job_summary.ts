@@ -42,7 +42,7 @@ export function jobVerb(job: Job): string {
 }
 
 export function isDryRun(job: Job): boolean {
-  return job.parameters["dry_run"] === true;
+  return job.parameters.dry_run === true;
 }
 
 /** A rename is a move within the same parent. */
@@ -88,16 +88,16 @@ export function hasWarning({ warnings, counter_resets: resets, incomplete, resto
 /** Whether a job has quickly written exactly its plan, without a warning. */
 export function isUneventful(job: Job): boolean {
   const { state, parameters, report, started_at: startedAt, ended_at: endedAt } = job;
-  if (state !== "done" || !parameters["dry_run_id"] || !report || hasWarning(report)) return false;
+  if (state !== "done" || !parameters.dry_run_id || !report || hasWarning(report)) return false;
   const hasSurprise = ["conflict", "refused", "rewritten"].some((status) => report.counts[status]);
-  const isExact = job.done === job.total && !hasSurprise && !parameters["include_changes"];
+  const isExact = job.done === job.total && !hasSurprise && !parameters.include_changes;
   return isExact && (endedAt ?? Infinity) - startedAt <= QUICK_JOB_MS;
 }
 
 /** Returns the root of the subtree that a completed transfer has written, or null. */
 export function writtenRoot(job: Job): string | null {
   if (job.state !== "done" || isDryRun(job) || !isTransfer(job)) return null;
-  return String(job.parameters["to"] ?? job.path);
+  return String(job.parameters.to ?? job.path);
 }
 
 const STATE_LABELS: Record<Job["state"], string> = {

@@ -130,11 +130,7 @@ export class ReviewDialog extends Dialog {
   static resume(dryRun: Job, file: File | undefined): ReviewDialog | null {
     const { plan } = dryRun;
     if (!plan || !isTransfer(dryRun)) return null;
-    // The parameters of an upload were sent in a query string, so the plan has them as strings. Take their typed values
-    // from the job instead.
-    const entries = Object.entries(plan.parameters)
-      .filter(([name]) => name !== "dry_run_id")
-      .map(([name, value]) => [name, plan.needs_file ? (dryRun.parameters[name] ?? value) : value]);
+    const entries = Object.entries(plan.parameters).filter(([name]) => name !== "dry_run_id");
     const parameters = { path: dryRun.path, ...Object.fromEntries(entries) } as PlanParameters;
     return new ReviewDialog(dryRun.kind.replace("subtree.", "") as Operation, parameters, {
       dryRun,

@@ -19,7 +19,6 @@ from django.utils import timezone
 
 from dashboard.accounts.models import Grant
 from dashboard.accounts.viewers import VIEWERS
-from dashboard.api import api
 from dashboard.audit.models import AuditEntry
 from dashboard.core.job_kinds import DIFF_KINDS, PERMISSIONS_BY_KIND, JobKind
 from dashboard.core.limits import WorkQueue
@@ -664,8 +663,9 @@ async def test_masked_digest_is_restored_from_the_acl_of_the_subtree_root(
     assert "bob" in str(row.parameters)
 
 
-def test_each_endpoint_has_its_own_kind_and_each_write_a_permission() -> None:
-    urls = {url for url in api.get_openapi_schema()["paths"] if url.startswith("/api/jobs/") and "{" not in url}
+async def test_each_endpoint_has_its_own_kind_and_each_write_a_permission(operator: SignedInUser) -> None:
+    paths = (await operator.browser.get("/api/openapi.json")).json()["paths"]
+    urls = {url for url in paths if url.startswith("/api/jobs/") and "{" not in url}
     assert {url.replace("/api/jobs/", "subtree.") for url in urls} == set(get_args(JobKind))
     assert {*PERMISSIONS_BY_KIND, *DIFF_KINDS} == set(get_args(JobKind))
     assert set(PERMISSIONS_BY_KIND.values()) == set(JOB_PERMISSIONS)

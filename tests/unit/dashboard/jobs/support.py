@@ -6,11 +6,13 @@ import io
 from collections.abc import Callable
 from typing import Any
 
+import msgspec
 import pytest
 
 from dashboard.jobs.context import BridgeClient, JobContext, JobFailedError, Outcome
 from dashboard.jobs.export_format import FORMAT_VERSION, ExportWriter, Header
 from dashboard.jobs.operation import SubtreeOperation
+from dashboard.jobs.report import StoredReport
 from dashboard.jobs.sources import FileSource, LiveSource
 from dashboard.jobs.transfer import Transfer, TransferRules
 from tests.unit.dashboard.jobs.fake_tree import FakeTree
@@ -58,7 +60,7 @@ class PlannedJob:
 
     async def plan(self) -> Outcome:
         self.dry_run = await self._planner.run()
-        self.context.approved = self.dry_run.report
+        self.context.approved = msgspec.convert(self.dry_run.report, StoredReport)
         return self.dry_run
 
     async def run(self) -> Outcome:

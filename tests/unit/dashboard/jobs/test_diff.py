@@ -8,7 +8,8 @@ import msgspec
 from msgspec.structs import replace
 
 from dashboard.jobs.compare import HistoryDiff, SubtreeDiff, classify_change
-from dashboard.jobs.context import Outcome, Report
+from dashboard.jobs.context import Outcome
+from dashboard.jobs.report import ReportBuilder
 from dashboard.jobs.sources import LiveSource
 from dashboard.jobs.subtree import ZnodeItem
 from tests.support.results import nonzero_counts
@@ -65,7 +66,7 @@ async def test_diff_does_not_report_unlistable_znodes_as_missing() -> None:
 
 
 def test_report_limits_total_path_length() -> None:
-    report = Report()
+    report = ReportBuilder()
     for number in range(100):
         report.add("only-left", f"{number:02}".ljust(15_000, "a"))
     serialized = report.serialize()
