@@ -18,7 +18,18 @@ import re
 from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass
 from http import HTTPStatus
-from typing import Any, Generic, NotRequired, TypedDict, TypeVar, Unpack, get_args, get_origin, get_type_hints
+from typing import (
+    Annotated,
+    Any,
+    Generic,
+    NotRequired,
+    TypedDict,
+    TypeVar,
+    Unpack,
+    get_args,
+    get_origin,
+    get_type_hints,
+)
 
 import msgspec
 import ninja
@@ -195,7 +206,7 @@ class Endpoint:
             if name not in self._url_fields or name in self._path_names:
                 if is_write:
                     raise _bad_request(f"Unknown query parameter {name[:60]!r}.")
-            elif get_origin(self._url_fields[name].type) is list:
+            elif _is_list(self._url_fields[name].type):
                 query[name] = values
             elif is_write and len(values) > 1:
                 raise _bad_request(f"The query parameter {name!r} is given more than once.")
@@ -243,6 +254,10 @@ class Endpoint:
         if "description" in schema:
             parameter["description"] = schema["description"]
         return parameter
+
+
+def _is_list(annotation: object) -> bool:
+    return get_origin(get_args(annotation)[0] if get_origin(annotation) is Annotated else annotation) is list
 
 
 def _list_public_fields(struct: type[msgspec.Struct]) -> list[FieldInfo]:

@@ -62,8 +62,8 @@ OBSTACLES = {
     "wider-acl": "The source's ACLs may grant more access than some existing znodes do now. Use --existing-acls apply "
     "to set them anyway, or --existing-acls keep to keep the current ACLs.",
     "exposed": "More clients may be able to read private data. Use --expose-data, or leave those znodes out of a "
-    "restore with "
-    "--exclude. You can also give the destination a stricter ACL first, unless the source's ACL is unknown or the "
+    "copy or restore with --exclude. "
+    "You can also give the destination a stricter ACL first, unless the source's ACL is unknown or the "
     "data is for admins only.",
 }
 
@@ -441,6 +441,14 @@ def diff(left: Znode, right: Znode | ExportFile | None, since: int | None, until
     return 0
 
 
+exclude_option = click.option(
+    "--exclude",
+    metavar="PATH",
+    multiple=True,
+    help="Leave this znode at the destination as it is. A final * matches any rest of a path. Can be repeated.",
+)
+
+
 def transfer_options(default_existing: str) -> Callable[[Callable[..., None]], Callable[..., None]]:
     """Add the options of `dashboard.jobs.transfer.TransferRules`, where ``default_existing`` describes a default."""
 
@@ -471,6 +479,7 @@ def transfer_options(default_existing: str) -> Callable[[Callable[..., None]], C
 @options.at
 @click.option("--delete", is_flag=True, help="Delete the znodes that exist only at the destination.")
 @click.option("--include-changes", is_flag=True, help="Also copy what changes at the source after the dry run.")
+@exclude_option
 @transfer_options("overwrite, but with --at, ask")
 def cp(
     source: Znode | ExportFile,
@@ -486,6 +495,8 @@ def cp(
     """
     if include_changes and not (isinstance(source, Znode) and isinstance(destination, Znode) and at is None):
         raise click.UsageError("--include-changes does not apply to a file, or with --at.")
+    if rules["exclude"] and isinstance(destination, ExportFile):
+        raise click.UsageError("--exclude needs a znode as the destination.")
     if isinstance(source, Znode):
         source = source.resolve()
     if isinstance(destination, Znode):

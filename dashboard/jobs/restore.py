@@ -179,8 +179,6 @@ class Restore(Transfer):
     Args:
         found: For a dry run, the restore point of ``source``. If the user has not chosen one, the bursts to choose
             from.
-        excluded: The absolute paths at the destination to leave as they are. A path does not include its descendants,
-            but one that ends in * matches every path that begins with the text before the *.
         exclude_frequent: Also leave the znodes that change often as they are.
         delete_extra: Delete the newer znodes.
         hides_paths: Whether the cluster's configuration hides any path.
@@ -207,7 +205,7 @@ class Restore(Transfer):
         hides_paths: bool = False,
         has_lost_data: bool = False,
     ) -> None:
-        super().__init__(context, source, destination, rules, "Restored", delete_extra=delete_extra)
+        super().__init__(context, source, destination, rules, "Restored", excluded=excluded, delete_extra=delete_extra)
         fields = self._report.fields
         fields.bursts = found.bursts
         fields.next_bursts = found.next_bursts
@@ -219,8 +217,6 @@ class Restore(Transfer):
         fields.restore_point = (context.approved or found).restore_point
         self._applier.conflict_hint = "Review the restore again. You can then leave out the znodes that keep changing."
         self._is_in_place = destination == source.path
-        self._excluded = frozenset(excluded)
-        self._excluded_prefixes = tuple(path[:-1] for path in excluded if path.endswith("*"))
         self._exclude_frequent = exclude_frequent
         self._uncertain_acls = uncertain_acls
         # The remaining attributes are used only by the dry run.
@@ -293,7 +289,7 @@ class Restore(Transfer):
 
     @override
     async def _iterate_pairs(self) -> AsyncIterator[tuple[ZnodeItem | None, ZnodeItem | None]]:
-        async for source, target in super()._iterate_pairs():
+        async for source, target in self._read_pairs():
             # The source knows this only once it has read a page.
             self._delete_conditions.is_archived = self._source.is_archived
             # If the past znode was ephemeral and the current one is not, treat the current one as a newer znode. For
@@ -305,10 +301,6 @@ class Restore(Transfer):
             elif target:
                 is_frequent = self._frequent.includes(join_path(self._root, target.path), None, target)
                 yield None, replace(target, is_frequent=is_frequent)
-
-    def _is_excluded(self, relative_path: str) -> bool:
-        path = join_path(self._root, relative_path)
-        return path in self._excluded or path.startswith(self._excluded_prefixes)
 
     def _apply_choices(self, source: ZnodeItem, target: ZnodeItem | None) -> ZnodeItem:
         # Treat a sequential znode that vanished before its first value was read as ephemeral. Without the transaction

@@ -52,10 +52,11 @@ class ZnodeItem(msgspec.Struct, frozen=True, gc=False):
     # The time of the last write, or 0 if it is unknown.
     mtime_ms: int = 0
     is_stat_withheld: bool = False
-    # Only a restore sets the next three fields. For `uncertain_acl`, see
+    # Whether the job leaves the znode at the destination as it is.
+    is_excluded: bool = False
+    # Only a restore sets the next two fields. For `uncertain_acl`, see
     # `zkbridge.protocol.history.PastSubtreePage.uncertain_acls`.
     uncertain_acl: list[AclEntry] | None = None
-    is_excluded: bool = False
     # Whether an application keeps changing the znode.
     is_frequent: bool = False
 

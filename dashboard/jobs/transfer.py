@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import zlib
 from collections import Counter
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Collection, Sequence
 from typing import IO, Literal
 
 import msgspec
@@ -323,9 +323,9 @@ UNDECIDED_STATUSES = ("conflict", "no-acl", "wider-acl", "exposed")
 
 EXPOSURE_HINTS: dict[Exposure, str] = {
     "wider-acl": "Choose whether existing znodes get the source's ACLs, or keep their current ACLs (existing_acls).",
-    "exposed": "Choose to expose the data (expose_data), or leave those znodes out of a restore (exclude). You can "
-    "also give the destination a stricter ACL first, unless the source's ACL is unknown or the data is for admins "
-    "only.",
+    "exposed": "Choose to expose the data (expose_data), or leave those znodes out (exclude), except in a move. "
+    "You can also give the destination a stricter ACL first, unless the source's ACL is unknown or the data is for "
+    "admins only.",
 }
 
 FALLBACK_ACL_HINT = (
@@ -377,6 +377,8 @@ class Transfer(SubtreeOperation):
 
     Args:
         verb: The first word of progress messages: "Copied", "Imported", "Restored" or "Wrote".
+        excluded: The absolute paths at the destination to leave as they are. A path does not include its descendants,
+            but one that ends in * matches every path that begins with the text before the *.
         delete_extra: After all writes have succeeded, delete the znodes that are not in the source.
         include_changes: Take a live source as it is when the plan is applied. The destination must still not change.
         topmost_parent: The topmost missing ancestor that the job can create, or None if all ancestors must exist.
@@ -397,6 +399,7 @@ class Transfer(SubtreeOperation):
         rules: TransferRules,
         verb: str,
         *,
+        excluded: Collection[str] = (),
         delete_extra: bool = False,
         include_changes: bool = False,
         topmost_parent: str | None = None,
@@ -407,6 +410,8 @@ class Transfer(SubtreeOperation):
         self._live_source = Side(source.client, source.path, is_source=True) if isinstance(source, LiveSource) else None
         self._rules = rules
         self._verb = verb
+        self._excluded = frozenset(excluded)
+        self._excluded_prefixes = tuple(path[:-1] for path in excluded if path.endswith("*"))
         self._delete_extra = delete_extra
         self._include_changes = include_changes
         self._topmost_parent = topmost_parent
@@ -637,7 +642,10 @@ class Transfer(SubtreeOperation):
             await self._finish_extra()
             self._extra = Candidate(item, spool)
             self._extra_keep_reason = None
-        self._extra_keep_reason = self._find_keep_reason(item, self._extra.path) or self._extra_keep_reason
+        reason = self._find_keep_reason(item, self._extra.path)
+        self._extra_keep_reason = reason or self._extra_keep_reason
+        if self._extra_keep_reason is None and self._is_excluded(item.path):
+            self._extra_keep_reason = "excluded"
 
     async def _finish_extra(self) -> None:
         if (extra := self._extra) is None:
@@ -645,6 +653,11 @@ class Transfer(SubtreeOperation):
         if not self._delete_extra:
             self._report.add("extra", extra.path)
             self._report.counts["extra"] += extra.size - 1
+        elif self._extra_keep_reason == "excluded":
+            # List the same znodes as for a deletion, so that the rows of a review stay when one is left out.
+            self._retained_extra_counts["excluded"] += extra.size
+            for step in extra.iterate_steps():
+                self._report.add("extra", step.path, ["excluded"])
         elif reason := self._extra_keep_reason or extra.find_skip_reason():
             self._retained_extra_counts[reason] += 1
             self._report.add("skip", extra.path, [reason])
@@ -770,7 +783,22 @@ class Transfer(SubtreeOperation):
     def close(self) -> None:
         self._source.close()
 
+    def _is_excluded(self, relative_path: str) -> bool:
+        path = join_path(self._root, relative_path)
+        return path in self._excluded or path.startswith(self._excluded_prefixes)
+
     async def _iterate_pairs(self) -> AsyncIterator[tuple[ZnodeItem | None, ZnodeItem | None]]:
+        """Like `_read_pairs`, but apply the user's choices to the source."""
+        async for source, target in self._read_pairs():
+            if source is not None and self._is_excluded(source.path):
+                if target is not None and find_differences(source, target, acl=self._rules.acl):
+                    self._differing_count += 1
+                # The other fields stay. An unreadable znode can hide children even if it is left out, and their copies
+                # must not be deleted as extra.
+                source = replace(source, is_excluded=True)
+            yield source, target
+
+    async def _read_pairs(self) -> AsyncIterator[tuple[ZnodeItem | None, ZnodeItem | None]]:
         """Pair the source znodes with the destination znodes by path. Each call reads both subtrees again."""
         target_items = self._context.client.iterate_items(self._root)
         async for source, target in merge_by_path(self._source.items(), target_items):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Collection, Iterator
 from typing import BinaryIO
 
 from msgspec.structs import replace
@@ -78,6 +78,7 @@ class DirectoryUpload(Transfer):
         destination: str,
         *,
         fallback_acl: FallbackAcl = "inherit",
+        excluded: Collection[str] = (),
         delete_extra: bool = False,
         topmost_parent: str | None = None,
     ) -> None:
@@ -87,6 +88,7 @@ class DirectoryUpload(Transfer):
             destination,
             TransferRules("overwrite", acl=False, fallback_acl=fallback_acl),
             "Wrote",
+            excluded=excluded,
             delete_extra=delete_extra,
             topmost_parent=topmost_parent,
         )
@@ -121,7 +123,7 @@ class DirectoryUpload(Transfer):
 
     def _get_conflict_error(self) -> ErrorInfo | None:
         error = super()._get_conflict_error()
-        return error and replace(error, hint="Remove the files in conflict. A dry run lists them.")
+        return error and replace(error, hint="Leave out or remove the files in conflict. A dry run lists them.")
 
     def _format_remarks(self) -> str:
         message = super()._format_remarks()

@@ -29,6 +29,8 @@ MAX_EXCLUDED_PATHS = 1_000
 JobState = Literal["running", "done", "failed", "canceled", "unknown"]
 ExistingPolicy = Literal["fail", "skip", "overwrite"]
 EphemeralPolicy = Literal["skip", "persistent"]
+# The znodes at the destination that a job neither writes nor deletes. A final * matches any rest of a path.
+Exclusions = Annotated[list[ZnodePath], Meta(max_length=MAX_EXCLUDED_PATHS)]
 Count = Annotated[int, Meta(ge=1, lt=1 << 31)]
 
 
@@ -202,6 +204,7 @@ class CopyRequest(DestinationRequest, frozen=True, kw_only=True):
     delete_extra: bool = False
     # Copy the source as it is when the plan is applied. By default, a changed source is a conflict.
     include_changes: bool = False
+    exclude: Exclusions = []
 
 
 class MoveRequest(DestinationRequest, frozen=True, kw_only=True):
@@ -213,12 +216,14 @@ class ImportRequest(TransferRequest, frozen=True, kw_only=True):
     path: ZnodePath | None = None  # type: ignore[assignment]
     parents: bool = False
     delete_extra: bool = False
+    exclude: Exclusions = []
 
 
 class UploadRequest(JobRequest, frozen=True, kw_only=True):
     directory: Annotated[str, Meta(max_length=1_000)] = ""
     fallback_acl: Literal["inherit", "open"] = "inherit"
     delete_extra: bool = False
+    exclude: Exclusions = []
 
 
 class RecursiveAclRequest(JobRequest, frozen=True, kw_only=True):
@@ -239,7 +244,7 @@ class RestoreRequest(TransferRequest, frozen=True, kw_only=True):
     # Restore to this path instead of `path`.
     to: ZnodePath | None = None
     # Leave these znodes at the destination as they are. Their descendants are restored if they have a parent.
-    exclude: Annotated[list[ZnodePath], Meta(max_length=MAX_EXCLUDED_PATHS)] = []
+    exclude: Exclusions = []
     # Also leave the znodes that change often as they are, such as a heartbeat or the items of a queue.
     exclude_frequent: bool = False
     # Delete the znodes that were created after the restored state. By default, they are only reported.

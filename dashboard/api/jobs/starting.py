@@ -138,6 +138,7 @@ async def copy(request: ApiRequest, body: CopyRequest) -> JobResponse:
         destination = await get_remote_subtree(request, body.cluster, body.to)
     user = request.auth if destination is None else destination.user
     await _check_permissions(user, "subtree.copy", body.to, body.delete_extra)
+    _check_exclusions(body.to, body.exclude)
     parameters = replace(_extract_parameters(body), cluster=None)
     if destination is not None:
         # Private clusters share one label, which must not let the dry run for one of them approve a copy to another.
@@ -157,6 +158,7 @@ async def copy(request: ApiRequest, body: CopyRequest) -> JobResponse:
             body.to,
             body.rules,
             "Copied",
+            excluded=body.exclude,
             include_changes=body.include_changes,
             delete_extra=body.delete_extra,
             topmost_parent=topmost_parent,
@@ -240,6 +242,7 @@ async def import_(request: ApiRequest, query: ImportRequest) -> JobResponse:
         if path is None:
             path = await _get_original_path(source)
             await _check_permissions(request.auth, "subtree.import", path, query.delete_extra)
+        _check_exclusions(path, query.exclude)
         parameters = replace(_extract_parameters(query), path=path, length=upload.length, sha256=upload.sha256)
         topmost_parent = await _get_topmost_parent(request.auth, "subtree.import", path, query.parents)
 
@@ -250,6 +253,7 @@ async def import_(request: ApiRequest, query: ImportRequest) -> JobResponse:
                 path,
                 query.rules,
                 "Imported",
+                excluded=query.exclude,
                 delete_extra=query.delete_extra,
                 topmost_parent=topmost_parent,
             )
@@ -280,6 +284,7 @@ async def upload_zip(request: ApiRequest, query: UploadRequest) -> JobResponse:
     await _check_permissions(request.auth, "subtree.upload", query.path, query.delete_extra)
     if query.delete_extra:
         _validate_non_root_path(query.path)
+    _check_exclusions(query.path, query.exclude)
     topmost_parent = await _get_topmost_parent(request.auth, "subtree.upload", query.path, parents=True)
     async with import_uploads.receive(request) as upload:
         parameters = replace(_extract_parameters(query), length=upload.length, sha256=upload.sha256)
@@ -290,6 +295,7 @@ async def upload_zip(request: ApiRequest, query: UploadRequest) -> JobResponse:
                 ZipSource(upload.file, query.directory),
                 query.path,
                 fallback_acl=query.fallback_acl,
+                excluded=query.exclude,
                 delete_extra=query.delete_extra,
                 topmost_parent=topmost_parent,
             )
@@ -303,10 +309,7 @@ async def restore(request: ApiRequest, body: RestoreRequest) -> JobResponse:
     await permissions.check(request.auth, "subtree.export", validate_path(body.path))
     to = validate_path(body.to or body.path)
     await _check_permissions(request.auth, "subtree.restore", to, body.delete_extra)
-    for path in body.exclude:
-        if not prefixes.covers(to, validate_path(path)):
-            message = f"The excluded znode {path} is not in {to}."
-            raise RequestError(errors.make_error("bad-path", message, "Give its full path at the destination."))
+    _check_exclusions(to, body.exclude)
     if body.dry_run:
         found = await _find_restore_point(request, body)
         before = found.restore_point.before if found.restore_point else ""
@@ -490,6 +493,13 @@ def _validate_non_root_path(path: str) -> str:
     return path
 
 
+def _check_exclusions(destination: str, paths: list[str]) -> None:
+    for path in paths:
+        if not prefixes.covers(destination, validate_path(path)):
+            message = f"The excluded znode {path} is not in {destination}."
+            raise RequestError(errors.make_error("bad-path", message, "Give its full path at the destination."))
+
+
 def _check_disjoint(path: str, to: str) -> None:
     """Raise `RequestError` if the paths are equal or one is inside the other."""
     if prefixes.covers(validate_path(path), validate_path(to)):
@@ -666,7 +676,7 @@ async def _start_job(
         )
     if audited:
         if destination is not None and destination.cluster.private:
-            parameters = replace(parameters, to=None)
+            parameters = replace(parameters, to=None, exclude=None)
         job.audit_entry = actions.build_audit_entry(request, kind, path, msgspec.to_builtins(parameters))
         connections = getattr(request, "scope", {}).get("connections")
         with actions.handle_audit_errors(job.audit_entry):

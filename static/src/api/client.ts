@@ -160,7 +160,7 @@ const SIGNED_OUT: ErrorInfo = {
   hint: "Sign in again in a new tab, and then retry here.",
 };
 
-type Query = Record<string, string | number | boolean | undefined>;
+type Query = Record<string, string | number | boolean | readonly string[] | undefined>;
 
 interface RequestOptions {
   timeoutMs?: number;
@@ -175,9 +175,11 @@ interface RequestOptions {
 
 /** Adds a query: '/api/znodes?path=%2Fa%20b'. Parameters that are undefined are left out. */
 export function withQuery(url: string, query: Query): string {
-  const entries = Object.entries(query).filter(([, value]) => value !== undefined);
+  const entries = Object.entries(query).flatMap(([name, value = []]) =>
+    [value].flat().map((each) => `${name}=${encodeURIComponent(String(each))}`),
+  );
   if (!entries.length) return url;
-  return `${url}?${entries.map(([name, value]) => `${name}=${encodeURIComponent(String(value))}`).join("&")}`;
+  return `${url}?${entries.join("&")}`;
 }
 
 /** Sends requests to the REST API. A failed request resolves to a `Failure` instead of throwing. */

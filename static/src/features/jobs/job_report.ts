@@ -11,7 +11,7 @@ import { MISSING_VALUE_LABELS } from "../../format/znode_labels";
 import { AppComponent } from "../../ui/app_component";
 import { styles } from "../../ui/styles_directive";
 import { resolveDifferencePath } from "./comparison";
-import { formatWriteTimes, isDiff, isDryRun } from "./job_summary";
+import { formatWriteTimes, isDiff, isDryRun, isTransfer } from "./job_summary";
 import "./value_diff";
 import type { WriteNotice } from "./value_diff";
 import "./job_report.css";
@@ -115,8 +115,8 @@ const DETAIL_LABELS: Record<string, string> = {
   older: "not known to be newer",
 };
 
-/** The backend lists each of these statuses in a section of its own. */
-const SECTION_STATUSES = new Set([
+/** The statuses that have a section of their own, in the backend's order. "" stands for all others. */
+const SECTIONS = [
   "conflict",
   "no-acl",
   "wider-acl",
@@ -126,8 +126,9 @@ const SECTION_STATUSES = new Set([
   "overwrite",
   "different",
   "rewritten",
+  "",
   "extra",
-]);
+];
 
 /** The number of rows that each section shows at first. */
 const INITIAL_ROW_COUNT = 100;
@@ -159,10 +160,16 @@ export class JobReport extends AppComponent {
   /** If several reruns of the diff overlap, only the one with this job ID replaces the report. */
   private latestRerunId = "";
   private hasShownReport = false;
+  /** In a review, the status that each path had before the user left it out. */
+  private readonly includedStatuses = new Map<string, string>();
 
   protected override willUpdate(changed: PropertyValues<this>): void {
-    // Clear the filter when a review gets a new plan, which may have no rows with the selected status.
-    if (changed.has("job") && this.selection) this.statusFilter = "";
+    if (changed.has("job") && this.hasCheckboxes) {
+      const rows = this.job.report?.differences ?? [];
+      for (const row of rows) if (!isLeftOut(row)) this.includedStatuses.set(row.path, row.status);
+    }
+    // A new plan may have no rows with the selected status.
+    if (changed.has("job") && !this.job.report?.differences.some(this.matchesFilter)) this.statusFilter = "";
     // When a diff is first shown, expand its first changed value. Do not do that again after a rerun, so that the user
     // can continue from the row that they have just resolved.
     if (!this.hasShownReport && this.job.report) {
@@ -172,6 +179,34 @@ export class JobReport extends AppComponent {
         .find(({ differs }) => differs?.includes("data"));
       if (first && this.canCompareValues) this.expandedPath = first.path;
     }
+  }
+
+  private get hasCheckboxes(): boolean {
+    return this.selection !== null && isTransfer(this.job) && this.job.kind !== "subtree.move";
+  }
+
+  /** Clearing a row's checkbox changes its status. The row keeps its place, or it would jump away from the pointer. */
+  private getPlacedStatus(row: Difference): string {
+    return (isLeftOut(row) && this.includedStatuses.get(row.path)) || row.status;
+  }
+
+  private readonly matchesFilter = (row: Difference): boolean =>
+    ["", row.status, this.getPlacedStatus(row)].includes(this.statusFilter);
+
+  /** Splits rows into runs that are each sorted by path, and belong to one subtree. */
+  private splitIntoSections(rows: readonly Difference[]): Difference[][] {
+    const { hasCheckboxes } = this;
+    // A short review is one tree. In a long one, many creations must not hide an overwrite.
+    const splitsByStatus = !hasCheckboxes || rows.length > INITIAL_ROW_COUNT;
+    const sections = new Map<string, Difference[]>();
+    for (const row of rows) {
+      const status = this.getPlacedStatus(row);
+      const index = splitsByStatus ? SECTIONS.indexOf(SECTIONS.includes(status) ? status : "") : 0;
+      const key = `${hasCheckboxes ? getRank(row) : Number(row.frequent ?? 0)} ${index.toString(36)} ${row.source ?? false}`;
+      if (!sections.has(key)) sections.set(key, []);
+      sections.get(key)!.push(row);
+    }
+    return [...sections.keys()].toSorted().map((key) => sections.get(key)!.toSorted(byPath));
   }
 
   /** Lets the up and down keys show the values of the neighboring row, unless the focused control uses them. */
@@ -193,9 +228,11 @@ export class JobReport extends AppComponent {
     const { report } = this.job;
     if (!report) return nothing;
     // Show the counts in the order in which `DIFFERENCE_STATUSES` defines the statuses.
-    const statuses = Object.keys(DIFFERENCE_STATUSES).filter((status) => report.counts[status]);
-    const listedStatuses = new Set(report.differences.map(({ status }) => status));
-    const hasCounts = !this.selection || (report.differences.length >= MIN_FILTERED_ROWS && listedStatuses.size > 1);
+    const statuses = Object.keys(DIFFERENCE_STATUSES).filter(
+      (status) => report.counts[status] || status === this.statusFilter,
+    );
+    const listedStatuses = new Set([this.statusFilter, ...report.differences.map(({ status }) => status)]);
+    const hasCounts = !this.selection || report.differences.length >= MIN_FILTERED_ROWS;
     const inheritedAcls = this.selection ? [] : report.inherited_acls;
     const listedCount = formatCount(report.differences.length);
     return html`<div class="report">
@@ -212,23 +249,19 @@ export class JobReport extends AppComponent {
     const reviewLabel = this.selection ? REVIEW_STATUSES[status]?.countLabel : undefined;
     const statusLabel = reviewLabel ?? formatDifferenceStatus(status, !isDryRun(this.job));
     const label = html`<b>${formatCount(counts[status] ?? 0)}</b> ${statusLabel}`;
-    if (!differences.some((difference) => difference.status === status)) return html`<span>${label}</span>`;
     const isActive = this.statusFilter === status;
+    if (!isActive && !differences.some((difference) => difference.status === status))
+      return html`<span>${label}</span>`;
     const toggle = () => (this.statusFilter = isActive ? "" : status);
     return html`<button type="button" aria-pressed=${isActive} @click=${toggle}>${label}</button>`;
   }
 
   private renderDifferences({ differences }: Report): TemplateResult | typeof nothing {
-    const matches = differences.filter(({ status }) => this.statusFilter === "" || status === this.statusFilter);
+    const matches = differences.filter(this.matchesFilter);
     if (!matches.length) return nothing;
-    // In a restore, clearing a row's checkbox changes its status. Do not group such rows by status, or the row would
-    // jump to another section under the user's pointer.
-    const isRestoreReview = this.selection && this.job.kind === "subtree.restore";
-    const staysInPlace = isRestoreReview && matches.length <= INITIAL_ROW_COUNT;
-    const sections = (staysInPlace ? splitByRelevance(matches) : splitIntoSections(matches)).map((rows) =>
+    const sections = this.splitIntoSections(matches).map((rows) =>
       this.showsAllRows ? rows : rows.slice(0, INITIAL_ROW_COUNT),
     );
-    if (isRestoreReview) sections.sort((a, b) => Math.min(...a.map(getRank)) - Math.min(...b.map(getRank)));
     const visible = sections.flat();
     const showAllButton = html`<button type="button" class="btn-text" @click=${() => (this.showsAllRows = true)}>
       Show ${formatCount(matches.length - visible.length)} more
@@ -237,7 +270,7 @@ export class JobReport extends AppComponent {
         ${sections.map((section) =>
           repeat(
             buildDifferenceTree(section),
-            ({ difference, path }) => `${difference?.status} ${path}`,
+            ({ difference, path }) => (this.selection ? path : `${difference?.status} ${path}`),
             (row) => this.renderRow(row, section),
           ),
         )}
@@ -378,8 +411,8 @@ function byPath(a: Difference, b: Difference): number {
 }
 
 /**
- * Ranks a restore's rows: the overwrites and creations, the newer znodes that may be an idle lock or queue, the other
- * newer znodes, those that it cannot change, and those that change often. The user's answers never change a rank.
+ * Ranks a review's rows: the overwrites and creations, the extra znodes that may be an idle lock or queue, the other
+ * extra znodes, those that it cannot change, and those that change often. The user's answers never change a rank.
  */
 function getRank({ status, differs = [], frequent, had_children: hadChildren }: Difference): number {
   if (frequent) return 4;
@@ -389,22 +422,9 @@ function getRank({ status, differs = [], frequent, had_children: hadChildren }: 
   return hadChildren ? 1 : 2;
 }
 
-function splitByRelevance(differences: readonly Difference[]): Difference[][] {
-  const ranks = new Set(differences.map(getRank));
-  return [...ranks].map((rank) => differences.filter((row) => getRank(row) === rank).toSorted(byPath));
-}
-
-/** Splits a report's differences into runs that are each sorted by path, and belong to one subtree. */
-function splitIntoSections(differences: readonly Difference[]): Difference[][] {
-  const sections: Record<string, Difference[]> = {};
-  for (const difference of differences) {
-    const { status, source = false, frequent = false } = difference;
-    const isIdleParent = status === "delete" && difference.had_children;
-    (sections[`${SECTION_STATUSES.has(status) ? status : "other"} ${source} ${frequent} ${isIdleParent}`] ??= []).push(
-      difference,
-    );
-  }
-  return Object.values(sections);
+/** Whether the user's exclusions may be the only reason for a row's status. A new parent's descendants have none. */
+function isLeftOut({ status, differs = [] }: Difference): boolean {
+  return differs.includes("excluded") || (status === "skip" && !differs.length);
 }
 
 /** A top-level row shows its full path. A nested row shows its `name`, which is relative to its parent row. */

@@ -1,19 +1,18 @@
-// The parts of a review that only a restore has: the choice of the restore point, and of the znodes to leave out.
+// The parts of a review that only a restore has: the choice of the restore point.
 import { html, nothing, type TemplateResult } from "lit";
-import { live } from "lit/directives/live.js";
-import type { Burst, ChangeGroup, Difference, Report } from "../../api/endpoints";
+import type { Burst, ChangeGroup, Report } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
-import { getPathError, isInSubtree, joinPath } from "../../format/paths";
+import { getPathError, isInSubtree } from "../../format/paths";
 import { formatList } from "../../format/text";
 import { fromInputValue, zoneName } from "../../format/time_zone";
 import { formatTimeAgo, formatTimestamp } from "../../format/times";
-import { truncateName } from "../../format/truncated_names";
 import type { AppComponent } from "../../ui/app_component";
 import { note } from "../../ui/form";
 import { textField } from "../../ui/form_fields";
+import { addExclusions } from "./exclusions";
 import { localizeTimes } from "./job_summary";
-import { type Choose, NO_ANSWERS, type PlanParameters } from "./review_choices";
+import { type Choose, NO_ANSWERS, type PlanParameters, renderLink } from "./review_choices";
 
 /** The backend names at most this many znodes of a burst. */
 const MAX_BURST_PATHS = 3;
@@ -47,10 +46,6 @@ export class RestoreChoices {
 
   private get hasUnusedTime(): boolean {
     return this.enteredTime !== "" && fromInputValue(this.enteredTime) !== this.host.parameters.at;
-  }
-
-  private get excluded(): readonly string[] {
-    return this.host.parameters.exclude ?? [];
   }
 
   rememberBursts(report: Report | null | undefined): void {
@@ -161,7 +156,7 @@ export class RestoreChoices {
     const entered = this.enteredExclusion;
     const leaveOut = (): void => {
       this.enteredExclusion = "";
-      this.exclude([entered]);
+      this.choose(addExclusions(this.host.parameters, [entered]));
     };
     const exclusionField = textField({
       label: "Leave out",
@@ -176,46 +171,6 @@ export class RestoreChoices {
       },
     });
     return html`${this.renderTimeField()} ${exclusionField}`;
-  }
-
-  /**
-   * Renders the checkbox with which the user includes a row in the restore, or leaves it out.
-   *
-   * If `isGroup` is true, the row is only a heading for other rows. Its checkbox then applies to all descendants of
-   * `path`: clearing the one for /app/rules leaves out every path that begins with "/app/rules/".
-   */
-  renderCheckbox(path: string, { status, differs = [], frequent }: Difference, isGroup: boolean): TemplateResult {
-    const { delete_extra: deletes, exclude_frequent: excludesFrequent } = this.host.parameters;
-    const pattern = isGroup ? joinPath(path, "*") : path;
-    // If the user leaves out any part of a newer subtree, the backend keeps that whole subtree. Checking the box again
-    // must therefore remove every exclusion within the subtree.
-    const isWholeSubtreeExcluded = status === "extra" && differs.includes("excluded");
-    const others = this.excluded.filter(
-      (other) => !covers(other, pattern) && !(isWholeSubtreeExcluded && isInSubtree(path, other)),
-    );
-    const isExcluded = others.length < this.excluded.length;
-    const isUntouched =
-      (status === "extra" && !(deletes && isWholeSubtreeExcluded)) || (status === "skip" && !isExcluded);
-    if (isUntouched || (frequent && excludesFrequent)) return html`<span class="review-include"></span>`;
-    return html`<input
-      type="checkbox"
-      class="review-include"
-      aria-label="${status === "delete" || isWholeSubtreeExcluded ? "Delete" : "Restore"} ${isGroup ? "the znodes under " : ""}${truncateName(path)}"
-      data-tooltip="Clear this checkbox to leave the znode unchanged"
-      .checked=${live(!isExcluded)}
-      @change=${() => (isExcluded ? this.choose({ exclude: others }) : this.exclude([pattern]))}
-    />`;
-  }
-
-  renderSubtreeLink(path: string): unknown {
-    const descendants = joinPath(path, "*");
-    if (this.excluded.some((pattern) => covers(pattern, descendants))) return nothing;
-    const link = renderLink("Leave out this znode and its descendants", () => this.exclude([path, descendants]));
-    return html`<p class="field-message">${link}</p>`;
-  }
-
-  private exclude(patterns: readonly string[]): void {
-    this.choose({ exclude: [...new Set([...this.excluded, ...patterns])] });
   }
 
   private chooseChange(before: string): void {
@@ -247,15 +202,6 @@ export class RestoreChoices {
   private formatTime(timeMs: number): string {
     return `${formatTimestamp(timeMs)} (${formatTimeAgo(this.host.view.serverNow - timeMs)})`;
   }
-}
-
-/** Whether an exclusion matches a path. An exclusion that ends in * matches every path with that beginning. */
-function covers(excluded: string, path: string): boolean {
-  return excluded === path || (excluded.endsWith("*") && path.startsWith(excluded.slice(0, -1)));
-}
-
-function renderLink(label: string, onClick: () => void): TemplateResult {
-  return html`<button type="button" class="link" @click=${onClick}>${label}</button>`;
 }
 
 function formatBurst({ deleted, overwritten, acls, created }: Burst): string {

@@ -166,6 +166,10 @@ function listOptionalQuestions(parameters: PlanParameters, report: Report, canDe
   return questions;
 }
 
+export function renderLink(label: string, onClick: () => void): TemplateResult {
+  return html`<button type="button" class="link" @click=${onClick}>${label}</button>`;
+}
+
 export function renderQuestion(question: Question, parameters: PlanParameters, choose: Choose): TemplateResult {
   const { parameter, text, answers, details = [], isOpen } = question;
   const isCheckbox = Object.values(answers).every((value) => value === true);

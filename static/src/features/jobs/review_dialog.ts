@@ -15,8 +15,9 @@ import { confirmPathField, fileField } from "../../ui/form_fields";
 import { ZnodeSubscription } from "../../ui/topic_controller";
 import { AclRecordingOption } from "./acl_recording_option";
 import { NO_UNDO_WARNING } from "./backup_controller";
-import { resolveDifferencePath } from "./comparison";
+import { resolveDifferencePath, resolvePath } from "./comparison";
 import { describeApplyButton, type JobPhase } from "./dry_run_form";
+import { addExclusions, Exclusions } from "./exclusions";
 import { type FollowUp, JobDialog } from "./job_dialog";
 import type { JobReport, RowSelection } from "./job_report";
 import {
@@ -285,7 +286,8 @@ export class ReviewDialog extends Dialog {
   }
 
   private renderChanges(dryRun: Job, rows: readonly Difference[]): TemplateResult {
-    const { restore } = this;
+    const verb = this.verb.split(" ")[0]!;
+    const exclusions = this.operation === "move" ? null : new Exclusions(verb, this.parameters, dryRun, this.choose);
     // A value that was written just before the restore point may be the bad one, so it says more than an empty parent.
     const recentPath = dryRun.report?.context?.groups.find(({ kind }) => kind === "data")?.path;
     const row =
@@ -296,14 +298,14 @@ export class ReviewDialog extends Dialog {
     const selection: RowSelection = {
       row,
       select: (difference) => (this.selected = difference),
-      renderControl: (path, difference, isGroup) => restore?.renderCheckbox(path, difference, isGroup),
+      renderControl: (path, difference, isGroup) => exclusions?.renderCheckbox(path, difference, isGroup),
     };
     const hasDescendants = rows.some(({ path, status }) => status !== "extra" && isUnder(`/${path}`, `/${row.path}`));
     return html`<div class="review-changes" aria-busy=${this.isLoading}>
       <zs-job-report .job=${dryRun} .selection=${selection}></zs-job-report>
       <section class="review-values" aria-label="Selected znode">
         ${keyed(row, html`<zs-review-values .job=${dryRun} .difference=${row} .file=${this.file} .targetCluster=${this.targetCluster}></zs-review-values>`)}
-        ${hasDescendants && row.path ? restore?.renderSubtreeLink(resolveDifferencePath(dryRun, row)!) : nothing}
+        ${hasDescendants && row.path ? exclusions?.renderSubtreeLink(resolveDifferencePath(dryRun, row)!) : nothing}
       </section>
     </div>`;
   }
@@ -406,9 +408,9 @@ export class ReviewDialog extends Dialog {
     const again: FollowUp = { label: "Review again…", variant: "quiet", onClick: () => review({}) };
     const conflicts = (job.report?.differences ?? [])
       .filter(({ status }) => status === "conflict")
-      .flatMap((difference) => resolveDifferencePath(job, difference) ?? []);
-    if (!this.restore || !conflicts.length) return [again];
-    const onClick = () => review({ exclude: [...(parameters.exclude ?? []), ...conflicts] });
+      .map(({ path }) => resolvePath(this.destination, path));
+    if (operation === "move" || !conflicts.length) return [again];
+    const onClick = () => review(addExclusions(parameters, conflicts));
     return [again, { label: `Leave out ${pluralize(conflicts.length, "znode")}…`, variant: "main", onClick }];
   };
 }
