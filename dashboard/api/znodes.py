@@ -185,17 +185,20 @@ async def delete(request: ApiRequest, query: DeleteZnode, dry_run: DryRun = Fals
         raise RequestError(
             errors.make_error("bad-path", "The root znode cannot be deleted.", "Choose one of its descendants.")
         )
-    client = BridgeClient(get_hub(request))
-    if not dry_run:
-        recorded = await client.record_acls(RecordAcls([query.path]))
-        warning = "" if recorded.is_complete and not recorded.pending else ACLS_NOT_RECORDED_NOTE
+    warning = "" if dry_run else await _record_acl(request, query.path)
     done = await _write(request, calls.ZNODE_DELETE, query, dry_run)
     if dry_run:  # This can be slow, so it follows the check that the znode exists.
-        if (missing_count := await client.count_unrestorable([query.path])) is None:
+        if (missing_count := await BridgeClient(get_hub(request)).count_unrestorable([query.path])) is None:
             warning = NOT_RECORDING_NOTE
         else:
             warning = format_unrestorable(missing_count) if missing_count else ""
     return Done(msgspec.structs.replace(done.result, history_warning=warning))
+
+
+async def _record_acl(request: ApiRequest, path: str) -> str:
+    """Wait a few seconds for the history to record the znode's ACL. Return a warning if it has not, or else ""."""
+    recorded = await BridgeClient(get_hub(request)).record_acls(RecordAcls([path]))
+    return "" if recorded.is_complete and not recorded.pending else ACLS_NOT_RECORDED_NOTE
 
 
 async def _write(
@@ -306,7 +309,9 @@ async def set_acl(request: ApiRequest, path: ZnodePath, body: AclRequest, dry_ru
             entries = acl.restore_digests(entries, _require_readable_acl(znode.acl))
         except acl.InvalidAclError as error:
             raise RequestError(errors.make_error("bad-acl", str(error), "Nothing was changed.")) from None
-    return await _write(request, calls.ZNODE_ACL, SetAcl(path, entries, body.aversion, body.czxid), dry_run)
+    warning = "" if dry_run else await _record_acl(request, path)
+    done = await _write(request, calls.ZNODE_ACL, SetAcl(path, entries, body.aversion, body.czxid), dry_run)
+    return Done(msgspec.structs.replace(done.result, history_warning=warning))
 
 
 def _parse_new_acl(entries: list[AclEntryRequest]) -> list[AclEntry]:

@@ -365,7 +365,7 @@ def list_jobs() -> None:
     writes=True,
     lists=True,
     diffs=True,
-    deletes=True,
+    records_acls=True,
 )
 @click.argument("job_id", metavar="ID")
 @click.option("--file", type=click.File("rb"), metavar="FILE", help="For an import: the file of the dry run.")
@@ -473,7 +473,7 @@ def transfer_options(default_existing: str) -> Callable[[Callable[..., None]], C
     return add
 
 
-@options.command("zooscope cp old:/solr new:/solr --delete", writes=True, lists=True, diffs=True, deletes=True)
+@options.command("zooscope cp old:/solr new:/solr --delete", writes=True, lists=True, diffs=True, records_acls=True)
 @click.argument("source", type=ANY_LOCATION)
 @click.argument("destination", type=ANY_LOCATION)
 @options.at
@@ -534,7 +534,9 @@ def cp(
             )
 
 
-@options.command("zooscope mv /configs/books /configs/books-old", writes=True, lists=True, diffs=True, deletes=True)
+@options.command(
+    "zooscope mv /configs/books /configs/books-old", writes=True, lists=True, diffs=True, records_acls=True
+)
 @options.znode
 @click.argument("destination", type=Location())
 @transfer_options("fail")

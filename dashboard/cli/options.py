@@ -78,7 +78,7 @@ def command(
     writes: bool = False,
     lists: bool = False,
     diffs: bool = False,
-    deletes: bool = False,
+    records_acls: bool = False,
 ) -> Callable[[Callable[..., Any]], click.Command]:
     """Declare a command with the options in `Flags`. By default, its name is taken from the example."""
 
@@ -98,8 +98,8 @@ def command(
         if writes:
             flag("--dry-run", is_flag=True, help="Only show what would change.")(declared)
             flag("-y", "--yes", is_flag=True, help="Do not ask for confirmation.")(declared)
-        if deletes:
-            summary = "In an emergency, delete without first recording the ACLs. A restore may then lack some."
+        if records_acls:
+            summary = "In an emergency, do not first record the old ACLs. A restore may then lack some."
             flag("--skip-acl-recording", is_flag=True, help=summary)(declared)
         if lists:
             flag("--list-all", is_flag=True, help="In on-demand mode, list even more than 100,000 children.")(declared)

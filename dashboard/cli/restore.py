@@ -9,7 +9,7 @@ from dashboard.cli.options import Znode
 from dashboard.cli.output import announce_cluster
 
 
-@options.command("zooscope restore /configs/books", writes=True, diffs=True, deletes=True)
+@options.command("zooscope restore /configs/books", writes=True, diffs=True, records_acls=True)
 @options.znode
 @options.at
 @click.option("--before", metavar="ID", help="Use the state just before the change with this ID or zxid.")

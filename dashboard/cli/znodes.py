@@ -234,7 +234,11 @@ def get_acl(znode: Znode) -> None:
 
 
 @options.command(
-    "zooscope acl set /app world:anyone:r,ip:10.0.0.0/8:cdrwa --recursive", name="set", writes=True, lists=True
+    "zooscope acl set /app world:anyone:r,ip:10.0.0.0/8:cdrwa --recursive",
+    name="set",
+    writes=True,
+    lists=True,
+    records_acls=True,
 )
 @options.znode
 @click.argument("entries", type=parse_acl, metavar="ACL")
@@ -267,7 +271,10 @@ def set_acl(znode: Znode, entries: list[Json], version: int | None, recursive: b
         note("Warning: Zooscope keeps admin access only if one of the entries matches its credentials.")
     diff = f"-{format_acl(current['acl'])}", f"+{format_acl(entries)}"
     if approve(znode, current, f"The ACL of {path} would be replaced:", *diff):
-        write_result(api.send("PUT", "/acl", request, path=path), f"Changed the ACL of {path}.")
+        result = api.send("PUT", "/acl", request, path=path)
+        write_result(result, f"Changed the ACL of {path}.")
+        if warning := result.get("history_warning"):
+            note(f"Warning: {warning}")
 
 
 acl = click.Group("acl", [get_acl, set_acl], help="Print or change ACLs.", epilog=set_acl.epilog)
@@ -466,7 +473,7 @@ def _check_version(current: Json, version: int | None, hint: str = "") -> Json:
     return stat
 
 
-@options.command("zooscope rm /jobs --name 'task-*' --older-than 7d", writes=True, lists=True, deletes=True)
+@options.command("zooscope rm /jobs --name 'task-*' --older-than 7d", writes=True, lists=True, records_acls=True)
 @options.znode
 @version_option
 @click.option("-r", "--recursive", is_flag=True, help="Also delete descendants.")

@@ -57,6 +57,7 @@ class AclChange(SubtreeOperation):
                 self._report.add("overwrite", item.path, ["acl"])
                 self._warnings.add(join_path(self._root, item.path))
                 await self._writes.add(Step("overwrite", item.path, item.revision, group=group))
+                await self._plan_acl_change(item.path)
             self._on_checked(1)
         self._summary.notes = _format_warnings(admin_access_counts, unlisted_count)
         counts = self._report.counts

@@ -103,7 +103,7 @@ class Deletion(SubtreeOperation):
                 # have deleted it.
                 if parent and number == MAX_PASSES - 1:
                     raise self._build_unlisted_error(parent, "the znodes")
-                await self._record_acls([item.path for item in items], may_have_changed=False)
+                await self._record_acls(self._target, [item.path for item in items], may_have_changed=False)
                 batch: list[Operation] = []
                 batch_bytes = 0
                 for item in items:

@@ -60,10 +60,11 @@ class SubtreeOperation(ABC):
         self._writes = Steps(context.plan_storage, "writes")
         # Children precede their parents.
         self._deletes = Steps(context.plan_storage, "deletes")
+        # The existing znodes whose ACL the writes may replace.
+        self._acl_changes = Steps(context.plan_storage, "acls")
         self._deleted_side = self._target
         # Whether znodes are deleted even if they have changed since the dry run.
         self._deletes_changed = False
-        self._has_unrecorded_acls = False
         self._summary = PlanSummary()
         self._planned_counts = dict.fromkeys(WRITE_STATUSES, 0)
         self._warnings = WriteWarningCheck()
@@ -108,6 +109,7 @@ class SubtreeOperation(ABC):
         message = await self._plan()
         await self._writes.flush()
         await self._deletes.flush()
+        await self._acl_changes.flush()
         if self._deletes.page_count and self._context.client.is_on_demand:
             message += f" {NOT_RESTORABLE_NOTE}"
         elif (missing_count := await self._count_unrestorable()) is None:
@@ -120,6 +122,7 @@ class SubtreeOperation(ABC):
         summary.request = self._context.request
         summary.write_pages = self._writes.page_count
         summary.delete_pages = self._deletes.page_count
+        summary.acl_pages = self._acl_changes.page_count
         summary.notes = shorten(summary.notes)
         if obstacle := summary.obstacle:
             summary.obstacle = msgspec.structs.replace(obstacle, message=shorten(obstacle.message))
@@ -132,6 +135,7 @@ class SubtreeOperation(ABC):
         self._summary = approved.plan
         self._writes.page_count = self._summary.write_pages
         self._deletes.page_count = self._summary.delete_pages
+        self._acl_changes.page_count = self._summary.acl_pages
         self._planned_counts = {status: approved.counts.get(status, 0) for status in WRITE_STATUSES}
         self._context.total = sum(self._planned_counts.values())
         self._report.inherit(approved, without=WRITE_STATUSES)
@@ -139,19 +143,19 @@ class SubtreeOperation(ABC):
         if self._summary.obstacle is not None:
             raise JobFailedError(self._summary.obstacle)
         self._report.fields.zxid = await self._context.client.read_zxid(self._root)
-        # Record all ACLs before the first deletion, instead of batch by batch. The history falls behind during a large
-        # deletion, so each later batch would have to wait for it.
+        # Record all ACLs before the first write, instead of batch by batch. The history falls behind during a large
+        # job, so each later batch would have to wait for it.
         recorded_count = 0
-        async for steps in self._deletes.iterate_pages():
-            paths = [step.path for step in steps]
-            await self._record_acls(paths, may_have_changed=self._deletes_changed, recorded_count=recorded_count)
-            recorded_count += len(steps)
+        for side, section in ((self._target, self._acl_changes), (self._deleted_side, self._deletes)):
+            async for steps in section.iterate_pages():
+                paths = [step.path for step in steps]
+                await self._record_acls(
+                    side, paths, may_have_changed=self._deletes_changed, recorded_count=recorded_count
+                )
+                recorded_count += len(steps)
         self._context.message = "Checking for changes since the dry run"
         await self._apply()
         self._applier.raise_if_conflicts()
-        if self._has_unrecorded_acls:
-            self._summary.notes += f" {ACLS_NOT_RECORDED_NOTE}"
-            self._report.fields.warnings.append(ACLS_NOT_RECORDED_NOTE)
         return Outcome("done", f"{self._format_applied()}.{self._summary.notes}", report=self._report.serialize())
 
     async def _count_unrestorable(self) -> int | None:
@@ -169,18 +173,18 @@ class SubtreeOperation(ABC):
         return total
 
     async def _record_acls(
-        self, paths: list[str], *, may_have_changed: bool, recorded_count: int | None = None
+        self, side: Side, paths: list[str], *, may_have_changed: bool, recorded_count: int | None = None
     ) -> None:
-        """Let the history record the ACLs of a page of znodes that will be deleted, for as long as they keep arriving.
+        """Let the history record the ACLs of a page of znodes, for as long as they keep arriving.
 
         Args:
-            paths: Relative to the root.
+            paths: Relative to the root of ``side``.
             recorded_count: The number of znodes on the earlier pages, or None to show no progress.
 
         Raises:
             JobFailedError: No ACL has arrived for `ACL_STALL_TIMEOUT_SECONDS`, and the job has changed nothing yet.
         """
-        client, root, _ = self._deleted_side
+        client, root, _ = side
         if client.is_on_demand or self._context.skips_acl_recording:
             return
         pending = [join_path(root, path) for path in paths]
@@ -188,22 +192,35 @@ class SubtreeOperation(ABC):
         deadline = time.monotonic() + ACL_STALL_TIMEOUT_SECONDS
         while pending:
             if recorded_count is not None:
-                progress = f"{recorded_count + len(paths) - len(pending):,} of {self._planned_counts['delete']:,}"
+                total = self._planned_counts["delete"] + self._report.fields.acl_change_count
+                progress = f"{recorded_count + len(paths) - len(pending):,} of {total:,}"
                 self._context.message = f"Recording ACLs for a later restore: {progress}"
             timeout_seconds = 0 if client.has_written else max(1, int(deadline - time.monotonic()))
             request = RecordAcls(pending[:max_count], may_have_changed, timeout_seconds)
             recorded = await self._context.run_cancelable(client.record_acls(request))
-            self._has_unrecorded_acls |= not recorded.is_complete
+            if not recorded.is_complete:
+                self._warn_of_unrecorded_acls()
             pending[:max_count] = recorded.pending
             if len(recorded.pending) < len(request.paths):
                 deadline = time.monotonic() + ACL_STALL_TIMEOUT_SECONDS
             elif client.has_written:  # A subtree that is half deleted is worse than a missing ACL.
-                self._has_unrecorded_acls = True
+                self._warn_of_unrecorded_acls()
                 return
             elif time.monotonic() < deadline:
                 await asyncio.sleep(READ_RETRY_DELAY_SECONDS)
             else:
                 raise JobFailedError(ACL_RECORDING_STALLED)
+
+    def _warn_of_unrecorded_acls(self) -> None:
+        """Add the warning now, so that a job that is canceled or fails has it too."""
+        if ACLS_NOT_RECORDED_NOTE not in self._report.fields.warnings:
+            self._report.fields.warnings.append(ACLS_NOT_RECORDED_NOTE)
+            self._context.partial_notes.append(ACLS_NOT_RECORDED_NOTE)
+            self._summary.notes += f" {ACLS_NOT_RECORDED_NOTE}"
+
+    async def _plan_acl_change(self, path: str) -> None:
+        self._report.fields.acl_change_count += 1
+        await self._acl_changes.add(Step("overwrite", path))
 
     async def _count_root(self) -> SubtreeCount:
         """Count the subtree, as the total of the dry run's progress. Raise `JobFailedError` if it does not exist."""

@@ -125,6 +125,8 @@ class Report(Struct, omit_defaults=True):
     differing_count: int = 0
     # For a dry run: one sentence for each ACL that new znodes would inherit.
     inherited_acls: list[str] = []
+    # For a dry run: the number of existing znodes whose ACL the job may replace. It records their ACLs first.
+    acl_change_count: int = 0
     # For a job that applies a dry run: the zxid of the last transaction before the job started.
     zxid: str = ""
     # For a filtered delete: the reference time for computing the ages of znodes.

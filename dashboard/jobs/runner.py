@@ -181,6 +181,8 @@ def _account_for_writes(outcome: Outcome, context: JobContext) -> Outcome:
     if (error := outcome.error) and context.client.has_written:
         message, hint = (_NOTHING_WAS_DONE.sub("", text).strip() for text in (error.message, error.hint))
         outcome = replace(outcome, error=replace(error, message=message, hint=hint))
+    if outcome.state != "done" and context.client.has_written:
+        outcome = replace(outcome, message=" ".join([outcome.message, *context.partial_notes]))
     if note := _describe_temporary_acls(context):
         outcome = replace(outcome, message=f"{outcome.message} {note}")
     return outcome

@@ -534,6 +534,10 @@ class Transfer(SubtreeOperation):
             if (size_bytes := estimate_size(write.op)) > self._largest_op[0]:
                 self._largest_op = (size_bytes, write.op)
         await self._writes.add(step)
+        # With `include_changes`, an ACL that is identical now may differ by the time the job runs.
+        may_differ_later = self._include_changes and self._rules.existing == "overwrite" and znode.acl is not None
+        if step.revision and (decision.sets_acl or may_differ_later):
+            await self._plan_acl_change(step.path)
 
     def _add_row(self, decision: Decision, status: str) -> None:
         znode, target = decision.znode, decision.target

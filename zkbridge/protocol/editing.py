@@ -102,7 +102,7 @@ class WriteResult(Message, frozen=True):
     created_parents: list[Path] = []
     write_warning: WriteWarning | None = None
     history_warning: str = ""
-    """Why a deletion may not be fully restorable."""
+    """Why a deletion or an ACL change may not be fully restorable."""
 
 
 class ReadZnode(Request, frozen=True):

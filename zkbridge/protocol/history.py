@@ -130,7 +130,7 @@ class History(PastValues, frozen=True):
 
 
 class RecordAcls(Request, frozen=True):
-    """``history.acls``: record the missing ACLs of znodes that are about to be deleted."""
+    """``history.acls``: record the missing ACLs of znodes that are about to be deleted or to get another ACL."""
 
     paths: Annotated[list[Path], Meta(min_length=1, max_length=MAX_REVISION_PATHS)]
     may_have_changed: bool = True

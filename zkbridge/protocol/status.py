@@ -39,7 +39,7 @@ ON_DEMAND = "on-demand"
 
 NOT_RESTORABLE_NOTE = "In on-demand mode, deleted znodes cannot be restored, so export them first if you may need them."
 NOT_RECORDING_NOTE = "The history is not being recorded, so this deletion may not be restorable."
-ACLS_NOT_RECORDED_NOTE = "Zooscope could not record every ACL before the deletion, so a restore may lack some."
+ACLS_NOT_RECORDED_NOTE = "Zooscope could not record every ACL before this change, so a restore may lack some."
 
 ACCEPT_HINT = (
     "To restore what was lost, or to continue without it, click Recover in the dashboard, or run "

@@ -141,7 +141,7 @@ class JobRequest(Request, frozen=True, kw_only=True):
     dry_run_id: str = ""
     # In on-demand mode, list even more than 100,000 children. The consent of a dry run also covers applying it.
     list_all: bool = False
-    # Delete znodes without first recording their missing ACLs in the history. It may differ from the dry run's.
+    # Delete or replace ACLs without first recording those that the history lacks. It may differ from the dry run's.
     skip_acl_recording: bool = False
 
 

@@ -6,6 +6,7 @@ import { formatExactTime } from "../../playback/point_in_time";
 import { Dialog } from "../../ui/dialog";
 import { FormController, note, pathHeading } from "../../ui/form";
 import { confirmPathField, textField } from "../../ui/form_fields";
+import { AclRecordingOption } from "./acl_recording_option";
 import { BackupController } from "./backup_controller";
 import { describeApplyButton } from "./dry_run_form";
 import { JobDialog } from "./job_dialog";
@@ -25,11 +26,17 @@ export class ApplyDialog extends Dialog {
   /** The passwords that the user has entered, by the index of their ACL entry. */
   @state() private passwords: Readonly<Record<number, string>> = {};
 
+  private readonly aclRecording = new AclRecordingOption(this);
   private readonly backup = new BackupController(this, () => [this.dryRun.path]);
   private readonly form = new FormController<JobResponse>(this, {
     describe: () => jobTitle(this.dryRun),
     isValid: () => (!this.needsConfirmation || this.confirmation === this.dryRun.path) && !this.backup.isRunning,
-    send: () => this.services.jobs.send(this.plan.endpoint, { ...this.plan.parameters, ...this.buildInput() }),
+    send: () =>
+      this.services.jobs.send(this.plan.endpoint, {
+        ...this.plan.parameters,
+        ...this.buildInput(),
+        ...this.aclRecording.parameters,
+      }),
     onSuccess: ({ job }) => this.services.dialogs.open(new JobDialog(job.id)),
   });
 
@@ -57,7 +64,7 @@ export class ApplyDialog extends Dialog {
       ${renderWriteWarnings([dryRun])}
       ${note("plain", `This dry run expires at ${formatExactTime(plan.expires_at, this.view.serverNow)}.`)}
       ${dryRun.kind === "subtree.acl" ? nothing : this.backup.render()}
-      ${this.aclEntries.map((entry, index) => this.renderPassword(entry, index))}
+      ${this.aclEntries.map((entry, index) => this.renderPassword(entry, index))} ${this.aclRecording.render()}
       ${
         this.needsConfirmation
           ? confirmPathField("To confirm, type the path", dryRun.path, this.confirmation, setConfirmation, {

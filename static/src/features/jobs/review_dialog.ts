@@ -312,13 +312,14 @@ export class ReviewDialog extends Dialog {
 
   private renderFoldedOptions(): TemplateResult {
     const { operation, parameters, canDelete } = this;
+    const report = this.dryRun?.report;
     // The page does not know the permissions on another cluster.
     const canUndo = Boolean(parameters.cluster) || this.services.permissions.paths.allowsRestore(this.destination);
     return html`<details class="review-options" @toggle=${({ target }: Event) => scrollIntoView(target as Element)}>
       <summary>Options</summary>
       <fieldset ?disabled=${this.lacksFile}>
         ${renderOptions(operation, parameters, this.choose, { canDelete })} ${this.restore?.renderOptions()}
-        ${this.dryRun?.report?.counts["delete"] ? this.aclRecording.render() : nothing}
+        ${report?.counts["delete"] || report?.acl_change_count ? this.aclRecording.render() : nothing}
         ${parameters.delete_extra && !canUndo ? note("unknown", NO_UNDO_WARNING) : nothing}
       </fieldset>
     </details>`;

@@ -11,7 +11,7 @@ import { Dialog } from "../../ui/dialog";
 import { closeButton, FormController, note, pathHeading, errorNote } from "../../ui/form";
 import { checkbox, confirmPathField, radioGroup } from "../../ui/form_fields";
 import { renderWriteWarning } from "../../ui/write_warning";
-import { type JobPhase, showDryRun } from "../jobs";
+import { AclRecordingOption, type JobPhase, showDryRun } from "../jobs";
 import {
   type AclDraft,
   fetchAcl,
@@ -55,6 +55,7 @@ export class AclDialog extends Dialog {
   @state() private confirmation = "";
   private initialDraft = this.draft;
 
+  private readonly aclRecording = new AclRecordingOption(this);
   private readonly form = new FormController<WriteResult | JobResponse>(this, {
     describe: () => `ACL of ${truncateName(this.path)}`,
     isValid: () => this.isValid,
@@ -159,7 +160,7 @@ export class AclDialog extends Dialog {
       this.confirmation = text;
     };
     return html`${radioGroup("mode", "Mode", this.mode, MODE_CHOICES, (mode) => (this.mode = mode))}
-    ${this.mode === "remove" ? adminCheckbox : nothing}
+    ${this.mode === "remove" ? adminCheckbox : nothing} ${this.aclRecording.render()}
     ${confirmPathField("To confirm, type the path", this.path, this.confirmation, setConfirmation)}`;
   }
 
@@ -193,7 +194,7 @@ export class AclDialog extends Dialog {
     const force = mode === "remove" && this.allowRemovingAdmin;
     const acl = this.draft.map(toRequestEntry);
     const body = { path, acl, mode, confirm: this.confirmation, ...(force ? { force } : {}), ...phase };
-    return this.services.jobs.start("/api/jobs/acl", { body });
+    return this.services.jobs.start("/api/jobs/acl", { body: { ...body, ...this.aclRecording.parameters } });
   }
 
   private async save(): Promise<Outcome<WriteResult>> {
@@ -216,7 +217,7 @@ export class AclDialog extends Dialog {
     if ("job" in result)
       return showDryRun(this, result.job, (phase) => void this.form.submit(() => this.startJob(phase)));
     this.close();
-    toasts.add("done", `Updated the ACL of ${truncateName(this.path)}.`, "");
+    toasts.add("done", `Updated the ACL of ${truncateName(this.path)}.`, result.history_warning ?? "");
     znodeActions.inspectedAcl.invalidate();
   }
 }
@@ -297,6 +298,7 @@ export class BulkAclDialog extends Dialog {
     const { acl, error } = original ? { acl: original, error: null } : await fetchAcl(api, path);
     if (!acl) return { ok: false, error };
     const body = { acl: this.draft.map(toRequestEntry), aversion: acl.aversion, czxid: acl.czxid };
-    return api.request("PUT", "/api/acl", { query: { path }, body });
+    const outcome = await api.request("PUT", "/api/acl", { query: { path }, body });
+    return { ...outcome, warnings: outcome.ok ? [outcome.value.history_warning] : [] };
   }
 }

@@ -5,7 +5,7 @@ import { UNAVAILABLE_CODES } from "../../api/outcomes";
 import { renderZnodePath } from "../../format/names";
 import type { ErrorInfo } from "../../live/protocol";
 import type { Dialog } from "../../ui/dialog";
-import { closeButton } from "../../ui/form";
+import { closeButton, note } from "../../ui/form";
 import { icon } from "../../ui/icons";
 import "./batch.css";
 
@@ -27,7 +27,7 @@ interface BatchOptions {
   getPaths(): readonly string[];
   /** Names the operation, such as "Delete 3 znodes". */
   describe(): string;
-  runStep(path: string): Promise<Pick<Outcome, "ok" | "error">>;
+  runStep(path: string): Promise<Pick<Outcome, "ok" | "error"> & { warnings?: readonly (string | undefined)[] }>;
   /** Called when the user clicks Stop. */
   onStop?(): void;
 }
@@ -52,6 +52,7 @@ const MAX_LISTED_STEPS = 100;
 /** Runs an operation on several znodes, one at a time, and renders the result of each. */
 export class BatchController implements ReactiveController {
   phase: "ready" | "running" | "stopping" | "finished" = "ready";
+  private readonly warnings = new Set<string>();
   /** Null until the batch starts. From then on, the list of znodes is fixed. */
   private startedSteps: BatchStep[] | null = null;
   /** The toast that reports the result if the dialog was closed early. */
@@ -93,7 +94,8 @@ export class BatchController implements ReactiveController {
       if (this.phase === "stopping") break;
       step.state = "running";
       this.host.requestUpdate();
-      const { ok, error } = await this.options.runStep(step.path);
+      const { ok, error, warnings = [] } = await this.options.runStep(step.path);
+      for (const warning of warnings) if (warning) this.warnings.add(warning);
       const failureState = error?.code === "unknown" || error?.code === "canceled" ? error.code : "failed";
       step.state = ok ? "done" : failureState;
       step.error = error;
@@ -132,7 +134,7 @@ export class BatchController implements ReactiveController {
     </button>`;
     return html`<div class="dialog-form">
       <h2 id="dialog-title">${this.options.describe()}</h2>
-      ${this.renderSteps()}
+      ${this.renderSteps()} ${[...this.warnings].map((warning) => note("unknown", warning))}
       <p class="job-status" aria-live="polite">${this.summary} <span aria-live="off">${progress}</span></p>
       <div class="button-row">${this.phase === "finished" ? closeButton(this.host.close) : stopButton}</div>
     </div>`;
@@ -151,7 +153,12 @@ export class BatchController implements ReactiveController {
   private reportInToast(toastId: number): void {
     const isComplete = this.countSteps("done") === this.steps.length;
     const title = `${this.options.describe()}: ${isComplete ? "done" : "stopped"}.`;
-    this.host.services.toasts.replace(toastId, isComplete ? "done" : "problem", title, this.summary);
+    this.host.services.toasts.replace(
+      toastId,
+      isComplete ? "done" : "problem",
+      title,
+      [this.summary, ...this.warnings].join(" "),
+    );
   }
 
   private countSteps(state: StepState): number {

@@ -171,15 +171,19 @@ export class BulkDeleteDialog extends Dialog {
     if (size.unreadable) return { ok: false, error: UNREADABLE };
     const { version, czxid } = znode;
     if (version === ANY_VERSION) return { ok: false, error: UNCHECKABLE_VERSION };
-    return this.services.api.request("DELETE", "/api/znodes", { query: { path, version, czxid } });
+    const outcome = await this.services.api.request("DELETE", "/api/znodes", { query: { path, version, czxid } });
+    return outcome.ok ? { ...outcome, warnings: [outcome.value.history_warning] } : outcome;
   }
 
   private async deleteSubtree(path: string) {
     const outcome = await this.plans.apply(path);
     if (!outcome.ok) return outcome;
     this.jobId = outcome.value.job.id;
-    const error = getJobError(await this.services.jobs.waitFor(this.jobId));
-    return { ok: !error, error };
+    const job = await this.services.jobs.waitFor(this.jobId);
+    const error = getJobError(job);
+    // The user has already read the warnings of the dry run.
+    const known = this.plans.get(path)?.report?.warnings ?? [];
+    return { ok: !error, error, warnings: (job.report?.warnings ?? []).filter((text) => !known.includes(text)) };
   }
 }
 
