@@ -12,6 +12,7 @@ from dashboard.cli.options import get_flags
 from dashboard.cli.output import format_zoned_time, localize_times, note
 from dashboard.cli.reporting import escape
 from dashboard.core.ages import format_age
+from dashboard.core.job_kinds import DELETION_KINDS
 from zkbridge.model.text import format_count, sanitize_name
 from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.history import MAX_BURST_NAMES
@@ -245,8 +246,11 @@ def ask_for_new_plan(job: Json) -> Json:
 
 
 def write_continuation(api: Api, job: Json) -> None:
-    """Say how to continue after a job has stopped early, if it is a restore."""
-    parameters = job["parameters"]
+    """Say how to continue after a job has stopped early, if it is a restore or a deletion."""
+    parameters, report = job["parameters"], job.get("report", {})
+    if job["kind"] in DELETION_KINDS and "undo_before" in report and (job["done"] or job["state"] == "unknown"):
+        restore = {"parameters": {"path": job["path"], "before": report["undo_before"], "exclude": [], "acl": True}}
+        note(f"To undo the deletion, run: {format_command(api, restore)}")
     if job["kind"] != "subtree.restore":
         return
     if parameters["dry_run"]:

@@ -24,6 +24,8 @@ class Deletion(SubtreeOperation):
     With ``include_changes``, it also deletes the znodes that were created or changed after the dry run.
     """
 
+    _advises_restore = True
+
     def __init__(self, context: JobContext, root: str, *, include_changes: bool = False) -> None:
         super().__init__(context, root, ("delete",))
         self._deletes_changed = include_changes

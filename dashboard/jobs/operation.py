@@ -48,6 +48,9 @@ class SubtreeOperation(ABC):
         skips_conflicts: See `Applier`.
     """
 
+    # Whether a job that stops halfway names the restore that undoes it. The others can be resumed instead.
+    _advises_restore = False
+
     def __init__(
         self, context: JobContext, root: str, statuses: tuple[str, ...], *, skips_conflicts: bool = False
     ) -> None:
@@ -142,7 +145,14 @@ class SubtreeOperation(ABC):
         self._context.partial_report = self._report
         if self._summary.obstacle is not None:
             raise JobFailedError(self._summary.obstacle)
-        self._report.fields.zxid = await self._context.client.read_zxid(self._root)
+        fields = self._report.fields
+        fields.zxid = await self._context.client.read_zxid(self._root)
+        if not self._context.client.is_on_demand:
+            fields.undo_before = hex(int(fields.zxid, 16) + 1)
+            if self._advises_restore:
+                self._context.partial_notes.append(
+                    f"To undo this, restore {self._root} to before {fields.undo_before}."
+                )
         # Record all ACLs before the first write, instead of batch by batch. The history falls behind during a large
         # job, so each later batch would have to wait for it.
         recorded_count = 0

@@ -129,6 +129,8 @@ class Report(Struct, omit_defaults=True):
     acl_change_count: int = 0
     # For a job that applies a dry run: the zxid of the last transaction before the job started.
     zxid: str = ""
+    # For the same jobs: the `before` of a restore to the state just before the job. On-demand mode has none.
+    undo_before: str = ""
     # For a filtered delete: the reference time for computing the ages of znodes.
     as_of: int = 0
     # For a filtered delete: how many of the selected znodes could be restored.

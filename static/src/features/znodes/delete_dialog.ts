@@ -84,14 +84,14 @@ export class RecursiveDeleteDialog extends Dialog {
 
   /** Returns the buttons that the job's dialog offers as next steps. */
   private readonly getFollowUps = (job: Job): FollowUp[] => {
-    if (job.report?.counts["conflict"]) {
-      const review = (): void => this.services.dialogs.open(new RecursiveDeleteDialog(this.path));
-      return [{ label: "Review again…", variant: "quiet", onClick: review }];
-    }
-    const restore = this.services.znodeActions.getRestoreAction(this.path);
-    return restore && job.state === "done"
-      ? [{ label: "Restore…", variant: "quiet", onClick: restore, isUndo: true }]
-      : [];
+    const { dialogs, znodeActions } = this.services;
+    const { counts = {}, undo_before: before } = job.report ?? {};
+    const review = (): void => dialogs.open(new RecursiveDeleteDialog(this.path));
+    const restore = (counts["delete"] || job.state === "unknown") && znodeActions.getRestoreAction(this.path, before);
+    return [
+      ...(counts["conflict"] ? [{ label: "Review again…", variant: "quiet", onClick: review } as const] : []),
+      ...(restore ? [{ label: "Restore…", variant: "quiet", onClick: restore, isUndo: true } as const] : []),
+    ];
   };
 }
 

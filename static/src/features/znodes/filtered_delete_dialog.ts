@@ -89,10 +89,8 @@ export class FilteredDeleteConfirmation extends Dialog {
   /** Returns a Restore button for the finished job, if it deleted znodes that can be restored from the history. */
   private readonly getFollowUps = ({ report }: Job): FollowUp[] => {
     const { data = 0, unchecked = 0 } = this.dryRun.report?.restorable ?? {};
-    if (!report?.zxid || !report.counts["delete"] || data + unchecked === 0) return [];
-    // The report has the last zxid before the job, so restore the deletions from the next zxid on.
-    const firstJobZxid = `0x${(BigInt(report.zxid) + 1n).toString(16)}`;
-    const restore = this.services.znodeActions.getRestoreAction(this.filter.path, firstJobZxid);
+    if (!report?.undo_before || !report.counts["delete"] || data + unchecked === 0) return [];
+    const restore = this.services.znodeActions.getRestoreAction(this.filter.path, report.undo_before);
     return restore ? [{ label: "Restore…", variant: "quiet", onClick: restore, isUndo: true }] : [];
   };
 }
