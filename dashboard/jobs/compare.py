@@ -72,6 +72,7 @@ class SubtreeDiff:
             if not exists:
                 raise JobFailedError(ErrorInfo("no-znode", f"The znode on the {side} does not exist."))
         self._context.total = report.total
+        report.fields.warnings += self._right.warnings
         message = self._format_summary()
         if stale_since := self._context.client.stale_since:
             message += f" The ensemble is unavailable, so this is its last known state, from {format_utc(stale_since)}."

@@ -6,12 +6,13 @@ ephemeral from persistent znodes, or null data from empty data.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Literal, NamedTuple
 
 import msgspec
 
 from dashboard.jobs.export_format import InvalidExportError, check_data_length, check_relative_path
+from dashboard.jobs.new_acls import Tally
 from dashboard.jobs.subtree import ZnodeItem, join_path, parent_of, sort_key
 from zkbridge.protocol.editing import AclEntry
 
@@ -29,12 +30,25 @@ ZKUI_MASKED_VALUE = "SOPA/PIPA BLACKLISTED VALUE"
 # zkui exports this in place of bytes that are not valid text.
 ZKUI_REPLACEMENT_CHARACTER = "\ufffd"
 
+# zkui escapes neither a backslash nor "=" (ServletUtil.externalizeNodeValue, Export.doGet). Zooscope reads such lines
+# as zkui's own import does.
+ZKUI_AMBIGUITIES = {
+    "\\n": "The value of {znodes} has \\n in the file, which is read as a line break. zkui writes a backslash followed "
+    "by n, as in a JSON string, in the same way.",
+    "=": "The line for {znodes} has more than two equals signs, and the others are read as part of the value. That is "
+    "wrong if a znode's name has one.",
+}
+
 
 class ForeignExport(NamedTuple):
-    """A parsed file. ``items`` lists the znodes, parents first. ``acl`` is True if the format includes ACLs."""
+    """A parsed file. ``items`` lists the znodes, parents first. ``acl`` is True if the format includes ACLs.
+
+    ``warnings`` says where the file is ambiguous.
+    """
 
     items: list[ZnodeItem]
     acl: bool
+    warnings: Sequence[str] = ()
 
 
 class ZnodeCollector(dict[str, ZnodeItem]):
@@ -85,13 +99,14 @@ def parse(first_line: bytes, lines: Iterable[bytes]) -> ForeignExport | None:
     if start == b"[":
         return ForeignExport(_parse_zoonavigator(lines), acl=True)
     if start in (b"#", b"/", b"-"):
-        return ForeignExport(_parse_zkui(lines), acl=False)
+        return _parse_zkui(lines)
     return None
 
 
-def _parse_zkui(lines: Iterable[bytes]) -> list[ZnodeItem]:
+def _parse_zkui(lines: Iterable[bytes]) -> ForeignExport:
     """Parse one /path=name=value line for each leaf znode. The format has no data for inner znodes."""
     znodes = ZnodeCollector()
+    ambiguous = Tally()
     for line_number, line in enumerate(_limit_size(lines), 1):
         if not line.strip() or line.lstrip().startswith(b"#"):
             continue
@@ -108,7 +123,11 @@ def _parse_zkui(lines: Iterable[bytes]) -> list[ZnodeItem]:
         znodes.put(
             ZnodeItem(join_path(parent, name)[1:], data=data, unreadable=unreadable, unspecified="null"), line_number
         )
-    return znodes.sorted_with_ancestors()
+        for text in ZKUI_AMBIGUITIES:
+            if text in value and not unreadable:
+                ambiguous.add(text, join_path(parent, name))
+    warnings = [ZKUI_AMBIGUITIES[text].format(znodes=ambiguous.format(text)) for text in ambiguous.counts]
+    return ForeignExport(znodes.sorted_with_ancestors(), acl=False, warnings=warnings)
 
 
 class _Ace(msgspec.Struct):
@@ -131,7 +150,7 @@ class _Tree(msgspec.Struct):
 
 
 def _parse_zoonavigator(lines: Iterable[bytes]) -> list[ZnodeItem]:
-    """Parse a JSON list of subtrees."""
+    """Parse a JSON list of subtrees. ZooNavigator writes the path of each root as /NAME, without its parent."""
     content = b"".join(_limit_size(lines))
     try:
         trees = msgspec.json.decode(content, type=list[_Tree])

@@ -6,7 +6,7 @@ import asyncio
 import gzip
 import zlib
 from codecs import BOM_UTF8
-from collections.abc import AsyncGenerator, AsyncIterator, Iterator
+from collections.abc import AsyncGenerator, AsyncIterator, Iterator, Sequence
 from contextlib import aclosing, suppress
 from datetime import UTC, datetime
 from itertools import chain
@@ -56,6 +56,10 @@ class Source(Protocol):
         The text completes the sentence "The ACL cannot be copied, because …".
         """
 
+    @property
+    def warnings(self) -> Sequence[str]:
+        """Where the source is ambiguous. Valid after iterating."""
+
     def items(self) -> AsyncIterator[ZnodeItem]: ...
 
     def close(self) -> None: ...
@@ -65,6 +69,7 @@ class LiveSource:
     """The current state of a subtree. ``is_partial`` says whether its cluster hides any znodes."""
 
     acl = True
+    warnings = ()
     hidden_acl_reason = "password digests are hidden from Zooscope"
 
     def __init__(self, client: BridgeClient, path: str, *, is_partial: bool = False) -> None:
@@ -101,6 +106,7 @@ class HistorySource:
     """
 
     is_partial = True
+    warnings = ()
     hidden_acl_reason = "the history lacks it or its password digests, or you chose to ignore it"
 
     def __init__(self, client: BridgeClient, path: str, before: str, *, acl: bool) -> None:
@@ -152,6 +158,7 @@ class FileSource:
         self.is_partial = True
         self._bytes_read = 0  # Counted after decompression.
         self._original_path = ""
+        self.warnings: Sequence[str] = ()
         self.stale_since: float | None = None
 
     async def get_original_path(self) -> str:
@@ -193,6 +200,7 @@ class FileSource:
         all_lines = chain([b"\n"] * blank_count, [first_line], lines)  # Errors give the line numbers of the file.
         if (foreign_export := other_formats.parse(first_line, all_lines)) is not None:
             self.acl = self.acl and foreign_export.acl
+            self.warnings = foreign_export.warnings
             return iter(foreign_export.items)
         reader = ExportReader(chain([first_line], lines), first_line_number=blank_count + 1)
         self.acl = self.acl and reader.header.acl

@@ -476,6 +476,7 @@ class Transfer(SubtreeOperation):
             self._report.counts["no-acl"] += len(parent_operations)
         if self._stale_since is not None and (self._report.counts["different"] or self._report.counts["overwrite"]):
             self._warnings.messages.append(RECOVERY_WARNING)
+        self._warnings.messages += self._source.warnings
         self._warnings.messages += await self._acls.list_warnings(self._context.client)
         self._warnings.messages += await list_growth_warnings(self._context.client, self._added_bytes)
         fields = self._report.fields

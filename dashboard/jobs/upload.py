@@ -22,6 +22,7 @@ class ZipSource:
 
     acl = False
     is_partial = False
+    warnings = ()
     hidden_acl_reason = "a zip has no ACLs"
 
     def __init__(self, file: BinaryIO, directory: str = "") -> None:

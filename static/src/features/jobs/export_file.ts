@@ -15,12 +15,14 @@ export const OMITTED_FILE = ".zooscope-omitted.txt";
 /** Where and when an export was made, as far as its file says. */
 export interface ExportOrigin {
   /**
-   * The path to import into so that every znode returns to its original path. If the first znode is /a/b, this is
-   * /a/b for a Zooscope export, /a for a ZooNavigator export, and / for a zkui export.
+   * The path to import into so that every znode gets the path that it has in the file. If the first znode is /a/b,
+   * this is /a/b for a Zooscope export, and / for a zkui export.
    */
   root: string;
-  /** The original path of the first znode in the file. */
+  /** The path of the first znode in the file. */
   firstPath: string;
+  /** Whether the original parent is unknown. ZooNavigator writes /a/b as /b. */
+  lacksParent?: true;
   /** The name of the source cluster, or "" if the file does not name it. */
   cluster: string;
   exportedAtMs: number | null;
@@ -40,8 +42,8 @@ const MAX_HEADER_LENGTH = 65_536;
 const ZNODE_LINE = /^\s*\{\s*"path"\s*:\s*("(?:[^"\\]|\\.)*")/;
 /** Matches a line of a zkui export, `/parent=name=value`, and captures the parent and the name. */
 const ZKUI_LINE = /^(\/[^=\n]*)=([^=\n]+)=/m;
-/** Matches the start of a ZooNavigator export, `[{"h": {"path": "/a", …`, and captures the path as a JSON string. */
-const ZOONAVIGATOR_START = /^\s*\[\s*\{\s*"h"\s*:\s*\{\s*"path"\s*:\s*("(?:[^"\\]|\\.)*")/;
+/** Matches the start of a ZooNavigator export, `[{"h": {"acl": […], "path": "/a", …`, and captures the quoted path. */
+const ZOONAVIGATOR_START = /^\s*\[\s*\{\s*"h"\s*:.*?"path"\s*:\s*("(?:[^"\\]|\\.)*")/s;
 
 export async function readExportOrigin(file: Blob): Promise<ExportOrigin | null> {
   let text = "";
@@ -62,7 +64,7 @@ export function parseExportOrigin(text: string): ExportOrigin | null {
   try {
     if (zooNavigatorPath) {
       const firstPath = JSON.parse(zooNavigatorPath) as string;
-      return { root: parentOf(firstPath), firstPath, cluster: "", exportedAtMs: null };
+      return { root: parentOf(firstPath), firstPath, lacksParent: true, cluster: "", exportedAtMs: null };
     }
     if (zkuiMatch) {
       const [, parent, name] = zkuiMatch;

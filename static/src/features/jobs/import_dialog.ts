@@ -130,6 +130,7 @@ export class ImportDialog extends Dialog {
 
   private renderOrigin(origin: ExportOrigin | null): TemplateResult {
     if (!origin) return html`The root of the export is imported at this path.`;
+    if (origin.lacksParent) return html`ZooNavigator does not record the original parent. Check that this is it.`;
     const { root, cluster, exportedAtMs } = origin;
     const clusterText = cluster ? ` from ${escapeInvisible(cluster)}` : "";
     const resetButton = html`<button type="button" class="link" @click=${() => this.destination.setPath(root)}>

@@ -5,7 +5,9 @@ import { parseExportOrigin, readExportOrigin, suggestDestination } from "../../.
 const ZOOSCOPE_EXPORT =
   '{"zooscope":"export","format":2,"path":"/app/jobs","cluster":"prod","at":"2026-11-26T10:00:00Z"}\n';
 const ZKUI_EXPORT = "#App Config Dashboard (ACD) dump created on :Thu\n/app/jobs=first=a=b\n";
-const ZOONAVIGATOR_EXPORT = '[{"h":{"path":"/app/jobs","data":"","acl":[]},"t":[]}]';
+// ZooNavigator writes the ACL first, and leaves the parent out of the path.
+const ZOONAVIGATOR_EXPORT =
+  '[{"h":{"acl":[{"id":"anyone","scheme":"world","permissions":["read","write"]}],"path":"/jobs","data":"eA=="},"t":[]}]';
 
 /** Returns the destination that is suggested to a user who starts to import the file at `selectedPath`. */
 function suggestFor(fileText: string, { selectedPath }: { selectedPath: string }): string {
@@ -23,6 +25,8 @@ describe("suggests restoring the original paths if they are in the selected subt
   });
   it("imports a ZooNavigator export into the original parent, because its first znode becomes a child", () => {
     expect(suggestFor(ZOONAVIGATOR_EXPORT, { selectedPath: "/app" })).toBe("/app");
+    expect(suggestFor(ZOONAVIGATOR_EXPORT, { selectedPath: "/app/jobs" })).toBe("/app");
+    expect(suggestFor(ZOONAVIGATOR_EXPORT, { selectedPath: "/jobs" })).toBe("/");
   });
 });
 
