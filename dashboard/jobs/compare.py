@@ -30,14 +30,6 @@ MAX_NAMED_SUBTREES = 5
 
 DIFF_STATUSES = ("same", "only-left", "only-right", "differs")
 
-DIFF_PREDICATES = {
-    "differs": ("differs", "differ"),
-    "only-left": ("is only on the left", "are only on the left"),
-    "only-right": ("is only on the right", "are only on the right"),
-    "unreadable": ("is unreadable", "are unreadable"),
-    "same": ("is identical", "are identical"),
-}
-
 
 class SubtreeDiff:
     """Compare two sources of znodes.
@@ -45,12 +37,16 @@ class SubtreeDiff:
     ACLs are compared only if both sources include them. The password digests in ACLs are compared only if the user is
     allowed to export both sources. A znode that cannot be read or listed on one side is reported as "unreadable",
     because its two versions cannot be compared.
+
+    Args:
+        places: Where the left and the right side are, such as "on Staging" or "in the file".
     """
 
-    def __init__(self, context: JobContext, left: Source, right: Source) -> None:
+    def __init__(self, context: JobContext, left: Source, right: Source, places: tuple[str, str]) -> None:
         self._context = context
         self._left = left
         self._right = right
+        self._places = dict(zip(("left", "right"), places, strict=True))
         self._report = ReportBuilder()
         self._unknown_acl_count = 0
         # One list for each side. Entry N says whether the current path's ancestor at depth N may have children that
@@ -70,7 +66,7 @@ class SubtreeDiff:
                 self._context.message = self.format_progress()
         for side, exists in side_exists.items():
             if not exists:
-                raise JobFailedError(ErrorInfo("no-znode", f"The znode on the {side} does not exist."))
+                raise JobFailedError(ErrorInfo("no-znode", f"The subtree {self._places[side]} does not exist."))
         self._context.total = report.total
         report.fields.warnings += self._right.warnings
         message = self._format_summary()
@@ -138,7 +134,13 @@ class SubtreeDiff:
         counts = self._report.counts
         if counts["same"] == self._report.total:
             return f"No differences in {format_znodes(counts['same'])}."
-        return _format_counts(counts, DIFF_PREDICATES)
+        predicates = {
+            "differs": ("differs", "differ"),
+            **{f"only-{side}": (f"is only {place}", f"are only {place}") for side, place in self._places.items()},
+            "unreadable": ("is unreadable", "are unreadable"),
+            "same": ("is identical", "are identical"),
+        }
+        return _format_counts(counts, predicates)
 
 
 def _format_counts(counts: Mapping[str, int], predicates: Mapping[str, tuple[str, str]]) -> str:

@@ -85,6 +85,7 @@ async def get_values(
         since, until = cast(tuple[float, float], (parameters.since, parameters.to))
         return await row_values.read_history_diff_values(client, path, since, until)
     if job.kind in DIFF_KINDS:
+        client.allows_stale = not parameters.cluster  # The diff itself may have compared the last known state.
         right = Side(other_client, str(parameters.right)) if job.kind == "subtree.diff" else None
         return await row_values.read_diff_values(difference, Side(client, job.path), right)
     source = None if job.kind in ("subtree.import", "subtree.upload") else Side(client, str(parameters.path))

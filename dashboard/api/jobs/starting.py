@@ -376,10 +376,13 @@ async def diff(request: ApiRequest, body: DiffRequest) -> JobResponse:
     for path in (body.left, body.right):
         _validate_diff_path(path)
     parameters = Parameters(left=body.left, right=body.right)
+    places = (f"in {body.left}", f"in {body.right}")
     other = None
     if body.cluster not in ("", clusters.get_cluster(request).name):
         other = await get_remote_subtree(request, body.cluster, body.right)
         parameters = replace(parameters, cluster=_format_cluster(other.cluster))
+        own = clusters.get_cluster(request)
+        places = (f"on {own.title or own.name}", f"on {_format_title(other.cluster)}")
 
     def create_work(context: JobContext) -> SubtreeDiff:
         # Two clusters are compared only while both are available, because a report has room for only one outage.
@@ -388,7 +391,7 @@ async def diff(request: ApiRequest, body: DiffRequest) -> JobResponse:
         right_client = context.client if other is None else other.connect(body.list_all)
         right_client.job = context
         right = ExportableSource(right_client, body.right)
-        return SubtreeDiff(context, left, right)
+        return SubtreeDiff(context, left, right, places)
 
     return await start_job(
         request, "subtree.diff", body.left, parameters, create_work, audited=False, list_all=body.list_all
@@ -406,7 +409,7 @@ async def diff_file(request: ApiRequest, path: ZnodePath, list_all: bool = False
             context.client.allows_stale = True
             left = ExportableSource(context.client, path)
             right = FileSource(upload.file, acl=True)
-            return SubtreeDiff(context, left, right)
+            return SubtreeDiff(context, left, right, (f"in {path}", "in the file"))
 
         parameters = Parameters(left=path, length=upload.length, sha256=upload.sha256)
         return await start_job(

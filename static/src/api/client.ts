@@ -3,7 +3,7 @@
 import type { ErrorInfo } from "../live/protocol";
 import { csrfToken } from "./csrf";
 import type { AddedNodes, AddedServer, Endpoints, ErrorResponse, HealedFaults } from "./endpoints";
-import { clusterUrl } from "./urls";
+import { clusterUrl, otherClusterUrl } from "./urls";
 
 /**
  * The largest znode value that fits into one request after base64 encoding: `MAX_VALUE_BYTES` in the settings.
@@ -163,6 +163,8 @@ const SIGNED_OUT: ErrorInfo = {
 type Query = Record<string, string | number | boolean | readonly string[] | undefined>;
 
 interface RequestOptions {
+  /** The name of the cluster to ask, if it is not the page's own. */
+  cluster?: string;
   timeoutMs?: number;
   /** Return the response as a Blob with its headers, instead of parsing it as JSON. */
   file?: boolean;
@@ -248,7 +250,10 @@ export class ApiClient {
     const noResponseError = isRead(method, url, body) ? NO_RESPONSE : UNKNOWN_OUTCOME;
     let response: Response;
     try {
-      response = await this.fetcher(clusterUrl(url), createRequestInit(method, body, options));
+      response = await this.fetcher(
+        options?.cluster ? otherClusterUrl(options.cluster, url) : clusterUrl(url),
+        createRequestInit(method, body, options),
+      );
     } catch {
       return failure(noResponseError);
     }

@@ -1,5 +1,5 @@
 import { INCIDENT_PARAM } from "../features/health";
-import { loadRecoveryDialog } from "../features/jobs";
+import { loadRecoveryDialog, openPendingReview } from "../features/jobs";
 import { ExpireDialog } from "../features/sessions";
 import { setZxidNotation } from "../format/numbers";
 import { joinPath, nameOf, parentOf } from "../format/paths";
@@ -268,7 +268,8 @@ export class App {
     // The hello has no paths, so load them. With several clusters even a read-only user needs them, because that user
     // may be allowed to copy znodes to another cluster.
     const hasSeveralClusters = (hello.clusters ?? []).length > 1;
-    void this.options.services.permissions.load(this.permissionNames, hasSeveralClusters);
+    const { services } = this.options;
+    void services.permissions.load(this.permissionNames, hasSeveralClusters).then(() => openPendingReview(services));
     this.updateSecuritySubscription();
     if (hello.lab) this.startLab();
   }

@@ -27,6 +27,8 @@ export class PathPermissions {
     readonly hasZooKeeperAuth = true,
     /** The other clusters to which the user can copy subtrees. */
     readonly copyTargets: readonly string[] = [],
+    /** Whether the cluster allows no changes, whatever the user's role is. */
+    readonly isReadOnly = false,
   ) {}
 
   /** Checks a permission at a path. */
@@ -95,12 +97,21 @@ export function formatPrefixes(prefixes: readonly string[]): string {
 }
 
 /** Loads the user's name and permissions. Returns null if the request fails. */
-export async function fetchPermissions(api: ApiClient): Promise<{ user: string; paths: PathPermissions } | null> {
-  const { ok, value } = await api.request("GET", "/api/me");
+export async function fetchPermissions(
+  api: ApiClient,
+  cluster = "",
+): Promise<{ user: string; paths: PathPermissions } | null> {
+  const { ok, value } = await api.request("GET", "/api/me", { cluster });
   if (!ok) return null;
   return {
     user: value.user,
-    paths: new PathPermissions(value.grants, value.protected, value.has_zookeeper_auth, value.copy_targets ?? []),
+    paths: new PathPermissions(
+      value.grants,
+      value.protected,
+      value.has_zookeeper_auth,
+      value.copy_targets ?? [],
+      value.read_only,
+    ),
   };
 }
 

@@ -34,4 +34,10 @@ export class PermissionStore extends Observable {
     }
     this.notify();
   }
+
+  /** Returns the user's permissions on the named cluster, or on the page's own for "". */
+  async fetchFor(cluster: string): Promise<PathPermissions> {
+    if (!cluster) return this.paths;
+    return (await fetchPermissions(this.api, cluster))?.paths ?? PathPermissions.NONE;
+  }
 }

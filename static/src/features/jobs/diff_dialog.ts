@@ -1,9 +1,8 @@
 import { Task } from "@lit/task";
 import { html, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
-import { type Outcome, withQuery } from "../../api/client";
-import type { Job, JobResponse } from "../../api/endpoints";
-import { clusterUrl } from "../../api/urls";
+import type { Outcome } from "../../api/client";
+import type { JobResponse } from "../../api/endpoints";
 import { getPathError, isValidPath, ROOT } from "../../format/paths";
 import { fromInputValue, toInputValue } from "../../format/time_zone";
 import { formatPointInTime } from "../../format/times";
@@ -13,10 +12,8 @@ import { Dialog } from "../../ui/dialog";
 import { FormController, note, pathHeading } from "../../ui/form";
 import { type Choice, fileField, radioGroup, selectField, textField } from "../../ui/form_fields";
 import type { TimeRange } from "../../ui/navigation";
-import type { Services } from "../../ui/services";
 import { ZnodeSubscription } from "../../ui/topic_controller";
-import { type FollowUp, JobDialog } from "./job_dialog";
-import { ReviewDialog } from "./review_dialog";
+import { DiffReview } from "./diff_review";
 import { toClusterChoice } from "./transfer_dialog";
 
 type DiffSource = "path" | "file" | "past";
@@ -63,7 +60,7 @@ export class DiffDialog extends Dialog {
     describe: () => `Diff ${truncateName(this.path)}`,
     isValid: () => this.isValid,
     send: () => this.send(),
-    onSuccess: ({ job }) => this.openJobDialog(job.id),
+    onSuccess: ({ job }) => this.services.dialogs.open(new DiffReview(job.id)),
   });
 
   constructor(private readonly path: string) {
@@ -178,49 +175,9 @@ export class DiffDialog extends Dialog {
     return jobs.start("/api/jobs/diff", { body: { left: path, right: this.otherPath, cluster: this.otherCluster } });
   }
 
-  private openJobDialog(jobId: Job["id"]): void {
-    const { services, path } = this;
-    services.dialogs.open(new JobDialog(jobId, { getFollowUps: (job) => getDiffFollowUps(services, path, job) }));
-  }
-
   /** Closes this dialog and opens the History tab. */
   private showChanges(range: TimeRange): void {
     this.services.dialogs.close();
     this.services.navigation.showChanges(this.path, range);
   }
-}
-
-/** Returns the buttons that the dialog of a finished diff job offers as next steps. `path` is the compared subtree. */
-function getDiffFollowUps(services: Services, path: string, job: Job): FollowUp[] {
-  if (job.state !== "done" || "cluster" in job.parameters) return [];
-  const { from, to, right } = job.parameters;
-  if (job.kind === "subtree.diff-history")
-    return getHistoryFollowUps(services, path, { from: Number(from), to: Number(to) });
-  if (job.kind === "subtree.diff") return getCopyFollowUps(services, job, { left: path, right: String(right) });
-  // A diff with an export file has no next steps.
-  return [];
-}
-
-function getHistoryFollowUps(services: Services, path: string, range: TimeRange): FollowUp[] {
-  const openHistoryTab = (): void => {
-    services.dialogs.close();
-    services.navigation.showChanges(path, range);
-  };
-  const viewHistory: FollowUp = { label: "View history", variant: "quiet", onClick: openHistoryTab };
-  if (!services.permissions.paths.allows("subtree.export", path)) return [viewHistory];
-  const download = () => location.assign(clusterUrl(withQuery("/api/history/diff", { path, ...range })));
-  return [{ label: "Download diff", variant: "quiet", onClick: download }, viewHistory];
-}
-
-/** Offers to copy each subtree over the other one, if that would change anything and the user is allowed to. */
-function getCopyFollowUps(services: Services, job: Job, paths: { left: string; right: string }): FollowUp[] {
-  const counts = job.report?.counts ?? {};
-  const offerCopy = (source: "left" | "right", destination: "left" | "right"): FollowUp[] => {
-    const hasZnodesToCopy = (counts["differs"] ?? 0) > 0 || (counts[`only-${source}`] ?? 0) > 0;
-    if (!hasZnodesToCopy || !services.permissions.paths.allowsInSubtree("subtree.copy", paths[destination])) return [];
-    const parameters = { path: paths[source], to: paths[destination], existing: "overwrite" } as const;
-    const onClick = () => services.dialogs.open(new ReviewDialog("copy", parameters));
-    return [{ label: `Copy all to the ${destination}…`, variant: "quiet", onClick }];
-  };
-  return [...offerCopy("right", "left"), ...offerCopy("left", "right")];
 }

@@ -4,7 +4,7 @@ import { live } from "lit/directives/live.js";
 import type { Difference, Job } from "../../api/endpoints";
 import { isInSubtree, joinPath } from "../../format/paths";
 import { truncateName } from "../../format/truncated_names";
-import { resolvePath } from "./comparison";
+import { resolvePath } from "./job_summary";
 import { type Choose, type PlanParameters, renderLink } from "./review_choices";
 
 export class Exclusions {

@@ -32,6 +32,7 @@ interface ExportedZnode {
   text?: string;
   base64?: string;
   unreadable?: boolean;
+  missing_reason?: string;
   acl?: readonly AclEntry[] | null;
 }
 

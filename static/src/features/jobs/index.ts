@@ -8,7 +8,7 @@ export { ExportDialog } from "./export_dialog";
 export { type FollowUp, JobDialog } from "./job_dialog";
 export { JobService } from "./job_service";
 export { getJobError, renderJobProgress, renderJobStatus, renderWriteWarnings } from "./job_summary";
-export { ReviewDialog } from "./review_dialog";
+export { openPendingReview, ReviewDialog } from "./review_dialog";
 export { TransferDialog } from "./transfer_dialog";
 
 /** These dialogs are loaded on demand, which keeps them out of the main bundle. */

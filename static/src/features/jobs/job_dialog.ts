@@ -1,20 +1,16 @@
 import { html, nothing, type TemplateResult } from "lit";
-import { customElement, state } from "lit/decorators.js";
+import { customElement } from "lit/decorators.js";
 import { withQuery } from "../../api/client";
 import type { Job } from "../../api/endpoints";
 import { reportOutcome } from "../../api/outcomes";
 import { otherClusterUrl } from "../../api/urls";
-import { renderZnodePath } from "../../format/names";
 import { isInSubtree } from "../../format/paths";
 import { truncateName } from "../../format/truncated_names";
-import { formatExactTime } from "../../playback/point_in_time";
 import { Dialog } from "../../ui/dialog";
 import { closeButton, messageDialog, pathHeading, errorNote } from "../../ui/form";
 import "./job_report";
-import type { JobReport } from "./job_report";
 import {
   getClusterTitles,
-  isDiff,
   isRename,
   isUneventful,
   jobTitle,
@@ -56,20 +52,16 @@ interface JobDialogOptions {
  */
 @customElement("zs-job-dialog")
 export class JobDialog extends Dialog {
-  readonly kind = "job";
+  readonly kind: string = "job";
 
-  /** The displayed job. It changes if the report runs a comparison again, which starts a new job. */
-  @state() private jobId: string;
   private unsubscribe: (() => void) | undefined;
 
   constructor(
-    jobId: string,
+    private readonly jobId: string,
     private readonly options: JobDialogOptions = {},
   ) {
     super();
-    this.jobId = jobId;
     this.observe(() => this.services.jobs);
-    this.addEventListener("keydown", (event) => this.querySelector<JobReport>("zs-job-report")?.handleArrowKey(event));
   }
 
   override connectedCallback(): void {
@@ -91,11 +83,11 @@ export class JobDialog extends Dialog {
     this.unsubscribe?.();
   }
 
-  private get job(): Job | null {
+  protected get job(): Job | null {
     return this.services.jobs.find(this.jobId);
   }
 
-  private get otherCluster(): string {
+  protected get otherCluster(): string {
     return this.job ? this.services.jobs.getOtherCluster(this.job) : "";
   }
 
@@ -110,16 +102,17 @@ export class JobDialog extends Dialog {
       return messageDialog("Not found", message, this.close);
     }
     return html`<div class="dialog-form">
-      ${renderHeading(job, getClusterTitles(this.view, this.otherCluster))} ${renderJobProgress(job)}
-      ${renderJobStatus(job, { announce: true })} ${errorNote(job.problem ?? null)} ${renderWriteWarnings([job])}
+      ${this.renderHeading(job)} ${renderJobProgress(job)} ${renderJobStatus(job, { announce: true })}
+      ${errorNote(job.problem ?? null)} ${renderWriteWarnings([job])}
       ${renderCounterWarning(job.report, { headline: false })}
-      <zs-job-report
-        .job=${job}
-        .showZnode=${this.canLinkToDestination ? this.showZnode : null}
-        .onRerun=${(jobId: string) => (this.jobId = jobId)}
-      ></zs-job-report>
+      <zs-job-report .job=${job} .showZnode=${this.canLinkToDestination ? this.showZnode : null}></zs-job-report>
       <div class="button-row">${this.renderButtons(job)}</div>
     </div>`;
+  }
+
+  protected renderHeading(job: Job): TemplateResult {
+    const [, otherTitle] = getClusterTitles(this.view, this.otherCluster);
+    return pathHeading(jobVerb(job), job.path, otherTitle && ` to ${otherTitle}`);
   }
 
   private renderButtons(job: Job): TemplateResult {
@@ -176,23 +169,6 @@ export class JobDialog extends Dialog {
   }
 }
 
-function renderFollowUp({ label, variant, onClick }: FollowUp): TemplateResult {
+export function renderFollowUp({ label, variant, onClick }: FollowUp): TemplateResult {
   return html`<button type="button" class="btn-${variant}" @click=${onClick}>${label}</button>`;
-}
-
-/** Renders the title and what the job works on. */
-function renderHeading(job: Job, [ownCluster, otherCluster]: readonly [string, string]): TemplateResult {
-  const { right, from, to } = job.parameters;
-  if (job.kind === "subtree.diff-history") {
-    const [start, end] = [from, to].map((timeMs) => formatExactTime(Number(timeMs), Date.now()));
-    return html`${pathHeading(jobVerb(job), job.path)}
-      <p class="dialog-subject">From ${start} to ${end}</p>`;
-  }
-  if (isDiff(job)) {
-    const rightSide = job.kind === "subtree.diff" ? renderZnodePath(String(right)) : "export file";
-    return html`<h2 id="dialog-title">${jobVerb(job)}</h2>
-      <p class="dialog-subject">Left: ${renderZnodePath(job.path)}${ownCluster && ` on ${ownCluster}`}</p>
-      <p class="dialog-subject">Right: ${rightSide}${otherCluster && ` on ${otherCluster}`}</p>`;
-  }
-  return pathHeading(jobVerb(job), job.path, otherCluster && ` to ${otherCluster}`);
 }

@@ -3,17 +3,14 @@ import { html, nothing, type PropertyValues, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
 import { repeat } from "lit/directives/repeat.js";
 import type { Difference, Job, Report } from "../../api/endpoints";
-import { reportOutcome } from "../../api/outcomes";
 import { escapeInvisible, renderZnodePath } from "../../format/names";
 import { formatCount } from "../../format/numbers";
 import { formatTimeAgo } from "../../format/times";
+import { truncateName } from "../../format/truncated_names";
 import { MISSING_VALUE_LABELS } from "../../format/znode_labels";
 import { AppComponent } from "../../ui/app_component";
 import { styles } from "../../ui/styles_directive";
-import { resolveDifferencePath } from "./comparison";
-import { formatWriteTimes, isDiff, isDryRun, isTransfer } from "./job_summary";
-import "./value_diff";
-import type { WriteNotice } from "./value_diff";
+import { formatWriteTimes, getClusterTitles, isDryRun, isTransfer, resolveDifferencePath } from "./job_summary";
 import "./job_report.css";
 
 interface DifferenceRow {
@@ -42,6 +39,7 @@ export interface RowSelection {
  */
 const REVIEW_STATUSES: Record<string, { sign?: string; label: string; countLabel?: string }> = {
   conflict: { sign: "≠", label: "differs", countLabel: "different" },
+  differs: { label: "differs" },
   "no-acl": { sign: "?", label: "ACL unavailable" },
   "wider-acl": { sign: "?", label: "wider ACL" },
   exposed: { sign: "?", label: "private data" },
@@ -69,8 +67,9 @@ const DIFFERENCE_STATUSES: Record<string, { sign: string; label: string; applied
   refused: { sign: "!", label: "rejected" },
   differs: { sign: "≠", label: "differ" },
   unreadable: { sign: "?", label: "unreadable" },
-  "only-left": { sign: "−", label: "only on the left" },
-  "only-right": { sign: "+", label: "only on the right" },
+  // A review names the side of these two.
+  "only-left": { sign: "+", label: "only on one side" },
+  "only-right": { sign: "−", label: "only on one side" },
   delete: { sign: "−", label: "to delete", appliedLabel: "deleted" },
   overwrite: { sign: "~", label: "to overwrite", appliedLabel: "overwritten" },
   different: { sign: "≠", label: "different, but kept" },
@@ -133,7 +132,7 @@ const SECTIONS = [
 /** The number of rows that each section shows at first. */
 const INITIAL_ROW_COUNT = 100;
 const USES_ARROW_KEYS = 'input:not([type="checkbox"]), select, textarea, .value-diff, .note, p[tabindex]';
-const MAX_WRITE_NOTICES = 4;
+const MAX_ROOT_LENGTH = 24;
 const MAX_INDENT_DEPTH = 6;
 const INDENT_PX = 20;
 
@@ -147,19 +146,10 @@ export class JobReport extends AppComponent {
   /** Navigates to a znode of the report. Null if the user has no access to its cluster. */
   @property({ attribute: false }) showZnode: ((path: string) => void) | null = null;
   @property({ attribute: false }) selection: RowSelection | null = null;
-  /** Called with the ID of a finished diff that supersedes this one. */
-  @property({ attribute: false }) onRerun: (jobId: string) => void = () => {};
 
   /** The only status to list, or "" to list all differences. */
   @state() private statusFilter = "";
   @state() private showsAllRows = false;
-  /** The relative path of the difference whose two values are shown. "" is the subtree's root, and null is none. */
-  @state() private expandedPath: string | null = null;
-  /** Confirmations of the latest writes that the user made to resolve differences. */
-  @state() private writeNotices: readonly WriteNotice[] = [];
-  /** If several reruns of the diff overlap, only the one with this job ID replaces the report. */
-  private latestRerunId = "";
-  private hasShownReport = false;
   /** In a review, the status that each path had before the user left it out. */
   private readonly includedStatuses = new Map<string, string>();
 
@@ -170,15 +160,6 @@ export class JobReport extends AppComponent {
     }
     // A new plan may have no rows with the selected status.
     if (changed.has("job") && !this.job.report?.differences.some(this.matchesFilter)) this.statusFilter = "";
-    // When a diff is first shown, expand its first changed value. Do not do that again after a rerun, so that the user
-    // can continue from the row that they have just resolved.
-    if (!this.hasShownReport && this.job.report) {
-      this.hasShownReport = true;
-      const first = this.job.report.differences
-        .slice(0, INITIAL_ROW_COUNT)
-        .find(({ differs }) => differs?.includes("data"));
-      if (first && this.canCompareValues) this.expandedPath = first.path;
-    }
   }
 
   private get hasCheckboxes(): boolean {
@@ -214,10 +195,10 @@ export class JobReport extends AppComponent {
     const step = { ArrowUp: -1, ArrowDown: 1 }[event.key];
     const target = event.target as Element;
     if (!step || event.altKey || event.ctrlKey || event.metaKey || target.closest(USES_ARROW_KEYS)) return;
-    const links = [...this.querySelectorAll<HTMLElement>("li > .link:is([aria-current], [aria-expanded])")];
+    const links = [...this.querySelectorAll<HTMLElement>("li > .link[aria-current]")];
     if (!links.length) return;
     event.preventDefault();
-    const isShown = (link: Element) => link.matches('[aria-current="true"], [aria-expanded="true"]');
+    const isShown = (link: Element) => link.matches('[aria-current="true"]');
     const focusedIndex = links.findIndex((link) => link.parentElement!.contains(target));
     const next = links[(focusedIndex < 0 ? links.findIndex(isShown) : focusedIndex) + step];
     next?.focus();
@@ -240,13 +221,13 @@ export class JobReport extends AppComponent {
       <div class="report-counts" role="group" aria-label="Filter by status" ?hidden=${!hasCounts}>
         ${statuses.filter((status) => !this.selection || listedStatuses.has(status)).map((status) => this.renderCount(report, status))}
       </div>
-      ${this.writeNotices.map(renderWriteNotice)} ${this.renderDifferences(report)}
+      ${this.renderDifferences(report)}
       ${report.truncated ? html`<p class="field-message">Only ${listedCount} differences are listed.</p>` : nothing}
     </div>`;
   }
 
   private renderCount({ counts, differences }: Report, status: string): TemplateResult {
-    const reviewLabel = this.selection ? REVIEW_STATUSES[status]?.countLabel : undefined;
+    const reviewLabel = this.selection ? this.describeStatus(status).countLabel : undefined;
     const statusLabel = reviewLabel ?? formatDifferenceStatus(status, !isDryRun(this.job));
     const label = html`<b>${formatCount(counts[status] ?? 0)}</b> ${statusLabel}`;
     const isActive = this.statusFilter === status;
@@ -266,7 +247,7 @@ export class JobReport extends AppComponent {
     const showAllButton = html`<button type="button" class="btn-text" @click=${() => (this.showsAllRows = true)}>
       Show ${formatCount(matches.length - visible.length)} more
     </button>`;
-    return html`<ul tabindex=${this.showZnode || this.selection || this.canCompareValues ? nothing : 0}>
+    return html`<ul tabindex=${this.showZnode || this.selection ? nothing : 0}>
         ${sections.map((section) =>
           repeat(
             buildDifferenceTree(section),
@@ -285,7 +266,7 @@ export class JobReport extends AppComponent {
     // A row without a difference only groups the rows below it under their parent.
     if (!difference) {
       const first = section.find((row) => isDescendant(row.path, path))!;
-      const fullPath = resolveDifferencePath(job, { path, status: "", source: first.source ?? false }) ?? path;
+      const fullPath = resolveDifferencePath(job, { path, status: "", source: first.source ?? false });
       return html`<li style=${indent}>
         ${selection?.renderControl(fullPath, first, true)}<span class="report-sign"></span
         >${renderRowLabel(row, fullPath)}
@@ -296,8 +277,8 @@ export class JobReport extends AppComponent {
     if (difference.mtimes && !selection) labels.push(`written ${formatWriteTimes(difference.mtimes)}`);
     const details = difference.frequent ? "changes often" : labels.join(", ");
     if (selection) {
-      const fullPath = resolveDifferencePath(job, difference)!;
-      const { sign = DIFFERENCE_STATUSES[status]?.sign, label = status } = REVIEW_STATUSES[status] ?? {};
+      const fullPath = resolveDifferencePath(job, difference);
+      const { sign, label } = this.describeStatus(status);
       const select = () => selection.select(difference);
       return html`<li data-status=${status} style=${indent}>
         ${selection.renderControl(fullPath, difference, false)}<span class="report-sign" aria-hidden="true"
@@ -313,94 +294,35 @@ export class JobReport extends AppComponent {
       </li>`;
     }
     return html`<li data-status=${status} style=${indent}>
-        <span class="report-sign" aria-hidden="true">${DIFFERENCE_STATUSES[status]?.sign ?? "?"}</span
-        ><span class="visually-hidden">${formatDifferenceStatus(status, !isDryRun(job))}:</span>
-        ${this.renderLink(row, difference)} ${details ? html`<small>${details}</small>` : nothing}
-      </li>
-      ${this.expandedPath === path ? this.renderValueDiff(difference) : nothing}`;
+      <span class="report-sign" aria-hidden="true">${DIFFERENCE_STATUSES[status]?.sign ?? "?"}</span
+      ><span class="visually-hidden">${formatDifferenceStatus(status, !isDryRun(job))}:</span>
+      ${this.renderLink(row, difference)} ${details ? html`<small>${details}</small>` : nothing}
+    </li>`;
   }
 
   private renderWriteTime(timeMs: number): TemplateResult {
     return html`<span class="review-written"> written ${formatTimeAgo(this.view.serverNow - timeMs)}</span>`;
   }
 
-  /** Renders a row's label. A click expands a comparison of the two values if possible, or else opens the znode. */
   private renderLink(row: DifferenceRow, difference: Difference): unknown {
-    const { showZnode, canCompareValues } = this;
-    const absolutePath = resolveDifferencePath(this.job, difference);
-    // A znode that exists only in an uploaded file has no path in the cluster, so there is nothing to open.
-    if (absolutePath === null) return renderRowLabel(row, `/${difference.path}`);
-    const label = renderRowLabel(row, absolutePath);
-    if (!showZnode && !canCompareValues) return label;
-    const isExpanded = this.expandedPath === difference.path;
-    const handleClick = (): void => {
-      if (canCompareValues) this.expandedPath = isExpanded ? null : difference.path;
-      else showZnode?.(absolutePath);
-    };
-    const ariaExpanded = canCompareValues ? isExpanded : nothing;
-    return html`<button type="button" class="link" aria-expanded=${ariaExpanded} @click=${handleClick}>
-      ${label}
-    </button>`;
+    const { showZnode } = this;
+    const path = resolveDifferencePath(this.job, difference);
+    const label = renderRowLabel(row, path);
+    return showZnode
+      ? html`<button type="button" class="link" @click=${() => showZnode(path)}>${label}</button>`
+      : label;
   }
 
-  private renderValueDiff(difference: Difference): TemplateResult {
-    return html`<li class="report-values">
-      <zs-value-diff
-        .job=${this.job}
-        .difference=${difference}
-        .showZnode=${this.showZnode}
-        .onWrite=${this.addWriteNotice}
-        .onResolved=${() => this.rerunDiff(difference.path)}
-      ></zs-value-diff>
-    </li>`;
-  }
-
-  /** Whether the page can load both sides of a difference. */
-  private get canCompareValues(): boolean {
-    const { id, kind } = this.job;
-    // A job does not name a private cluster, and the page remembers that name only until it is reloaded.
-    const otherCluster = this.services.jobs.getOtherCluster(this.job);
-    const isOtherKnown = !otherCluster || this.view.clusters.some(({ name }) => name === otherCluster);
-    if (!isDiff(this.job) || !isOtherKnown) return false;
-    // The page keeps an uploaded file only until it is reloaded.
-    return kind !== "subtree.diff-file" || this.services.jobs.uploads.has(id);
-  }
-
-  private readonly addWriteNotice = (notice: WriteNotice): void => {
-    this.writeNotices = [...this.writeNotices, notice].slice(-MAX_WRITE_NOTICES);
-  };
-
-  /**
-   * Runs the whole diff again, because resolving one difference may have resolved those of its descendants.
-   *
-   * Only a diff of two subtrees, or of a subtree and an export file, gets here. A write cannot resolve a difference
-   * between two past times.
-   */
-  private async rerunDiff(resolvedPath: string): Promise<void> {
-    const { toasts, jobs } = this.services;
-    const { id, path, parameters } = this.job;
-    const { left, right } = parameters;
-    const uploadedFile = jobs.uploads.get(id);
-    const outcome = uploadedFile
-      ? await jobs.upload("/api/jobs/diff-file", { path }, uploadedFile)
-      : await jobs.start("/api/jobs/diff", { body: { left: String(left), right: String(right) } });
-    if (outcome.ok) {
-      const rerunId = outcome.value.job.id;
-      this.latestRerunId = rerunId;
-      await jobs.waitFor(rerunId);
-      if (this.latestRerunId === rerunId) this.onRerun(rerunId);
-    } else {
-      reportOutcome(toasts, "Rerun diff", outcome);
-    }
-    if (this.expandedPath === resolvedPath) this.collapseAndFocusNext();
-  }
-
-  /** Closes the comparison, and moves the focus to the next difference so that the user can resolve that one. */
-  private collapseAndFocusNext(): void {
-    const toggles = [...this.querySelectorAll<HTMLElement>("li > [aria-expanded]")];
-    const expandedIndex = toggles.findIndex((toggle) => toggle.getAttribute("aria-expanded") === "true");
-    toggles[expandedIndex + 1]?.focus();
-    this.expandedPath = null;
+  /** Describes a status in a review. In a diff, + marks what a copy to the other subtree, or an import, would create. */
+  private describeStatus(status: string): { sign?: string; label: string; countLabel?: string } {
+    const { job } = this;
+    if (status !== "only-left" && status !== "only-right")
+      return { label: status, ...DIFFERENCE_STATUSES[status], ...REVIEW_STATUSES[status] };
+    const isLeft = status === "only-left";
+    const title = getClusterTitles(this.view, this.services.jobs.getOtherCluster(job))[isLeft ? 0 : 1];
+    const root = isLeft ? job.path : job.parameters.right;
+    const label = title ? `only on ${title}` : `only in ${root ? truncateName(root, MAX_ROOT_LENGTH) : "the file"}`;
+    return { sign: isLeft === (job.kind === "subtree.diff") ? "+" : "−", label, countLabel: label };
   }
 }
 
@@ -430,11 +352,6 @@ function isLeftOut({ status, differs = [] }: Difference): boolean {
 /** A top-level row shows its full path. A nested row shows its `name`, which is relative to its parent row. */
 function renderRowLabel({ depth, name }: DifferenceRow, fullPath: string): unknown {
   return renderZnodePath(depth === 0 ? fullPath : name);
-}
-
-function renderWriteNotice({ message, undo }: WriteNotice): TemplateResult {
-  const undoButton = html`<button type="button" class="link" @click=${undo}>Undo…</button>`;
-  return html`<p class="field-message" role="status">${message} ${undo ? undoButton : nothing}</p>`;
 }
 
 /**

@@ -1,9 +1,9 @@
 // Describes a job: its title, its progress, and the warnings about its result.
 import { html, nothing, type TemplateResult } from "lit";
-import type { CounterReset, Job, Report } from "../../api/endpoints";
+import type { CounterReset, Difference, Job, Report } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
 import { formatCount } from "../../format/numbers";
-import { parentOf } from "../../format/paths";
+import { joinPath, parentOf } from "../../format/paths";
 import { formatTimestamp } from "../../format/times";
 import { truncateName } from "../../format/truncated_names";
 import type { ErrorInfo } from "../../live/protocol";
@@ -98,6 +98,22 @@ export function isUneventful(job: Job): boolean {
 export function writtenRoot(job: Job): string | null {
   if (job.state !== "done" || isDryRun(job) || !isTransfer(job)) return null;
   return String(job.parameters.to ?? job.path);
+}
+
+/** Returns the absolute path of a difference. */
+export function resolveDifferencePath(job: Job, { path, status, source }: Difference): string {
+  const { to: destinationRoot, right: rightRoot } = job.parameters;
+  if (status === "only-right" && job.kind === "subtree.diff") return resolvePath(rightRoot!, path);
+  // A job without a destination works on the subtree at `job.path`.
+  if (typeof destinationRoot !== "string") return resolvePath(job.path, path);
+  // The paths in the report of a copy or move are under the destination. The exceptions are the znodes that a move
+  // deletes at the source, or leaves there.
+  const isAtSource = source || (job.kind === "subtree.move" && status === "skip");
+  return resolvePath(isAtSource ? job.path : destinationRoot, path);
+}
+
+export function resolvePath(root: string, relativePath: string): string {
+  return relativePath ? joinPath(root, relativePath) : root;
 }
 
 const STATE_LABELS: Record<Job["state"], string> = {

@@ -8,9 +8,10 @@ import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
 import { icon } from "../../ui/icons";
 import { ApplyDialog } from "./apply_dialog";
+import { DiffReview } from "./diff_review";
 import { describeApplyButton } from "./dry_run_form";
 import { type FollowUp, JobDialog } from "./job_dialog";
-import { isDryRun, isTransfer, jobTitle, renderJobProgress, renderJobStatus } from "./job_summary";
+import { isDiff, isDryRun, isTransfer, jobTitle, renderJobProgress, renderJobStatus } from "./job_summary";
 import { ReviewDialog } from "./review_dialog";
 import "./job_tray.css";
 
@@ -63,6 +64,7 @@ export class JobTray extends AppComponent {
 
   private async open(job: Job): Promise<void> {
     const { dialogs, jobs } = this.services;
+    if (isDiff(job)) return dialogs.open(new DiffReview(job.id, { isNew: false }));
     if (isDryRun(job) && job.state === "done" && !job.report) await jobs.loadReport(job.id);
     const review = this.resumeReview(jobs.find(job.id) ?? job);
     const targetCluster = job.kind === "subtree.copy" ? jobs.getOtherCluster(job) : "";

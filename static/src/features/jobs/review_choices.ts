@@ -7,7 +7,7 @@ import { escapeInvisible } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
 import { truncateName } from "../../format/truncated_names";
 import { checkbox } from "../../ui/form_fields";
-import { resolvePath } from "./comparison";
+import { resolvePath } from "./job_summary";
 
 export type Operation = "copy" | "move" | "import" | "upload" | "restore";
 

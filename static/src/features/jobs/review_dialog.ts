@@ -1,25 +1,25 @@
 import { initialState, Task, TaskStatus } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
-import { keyed } from "lit/directives/keyed.js";
-import type { Outcome } from "../../api/client";
-import type { Difference, Job, JobResponse, Report } from "../../api/endpoints";
+import { type Outcome, withQuery } from "../../api/client";
+import type { Job, JobResponse, Report } from "../../api/endpoints";
+import { clusterUrl, otherClusterUrl } from "../../api/urls";
 import { escapeInvisible, renderZnodePath } from "../../format/names";
 import { pluralize } from "../../format/numbers";
-import { isUnder, parentOf } from "../../format/paths";
+import { parentOf } from "../../format/paths";
 import { truncateName } from "../../format/truncated_names";
+import { PathPermissions } from "../../live/permissions";
 import type { ErrorInfo } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
 import { errorNote, FormController, note, pathHeading, scrollIntoView } from "../../ui/form";
 import { confirmPathField, fileField } from "../../ui/form_fields";
+import type { Services } from "../../ui/services";
 import { ZnodeSubscription } from "../../ui/topic_controller";
 import { AclRecordingOption } from "./acl_recording_option";
 import { NO_UNDO_WARNING } from "./backup_controller";
-import { resolveDifferencePath, resolvePath } from "./comparison";
 import { describeApplyButton, type JobPhase } from "./dry_run_form";
 import { addExclusions, Exclusions } from "./exclusions";
 import { type FollowUp, JobDialog } from "./job_dialog";
-import type { JobReport, RowSelection } from "./job_report";
 import {
   getClusterTitles,
   getJobError,
@@ -29,8 +29,10 @@ import {
   renderJobProgress,
   renderJobStatus,
   renderWriteWarnings,
+  resolvePath,
 } from "./job_summary";
 import { RestoreChoices } from "./restore_choices";
+import { ReviewChanges } from "./review_changes";
 import {
   listQuestions,
   type Operation,
@@ -39,8 +41,6 @@ import {
   renderOptions,
   renderQuestion,
 } from "./review_choices";
-import "./review_values";
-import "./review.css";
 
 interface ReviewOptions {
   /** The body of an import or upload. */
@@ -64,8 +64,33 @@ const VERBS: Record<Operation, string> = {
   restore: "Restore",
 };
 
-/** Until the user selects a row, the first row with one of these statuses is shown, because it can destroy a value. */
-const OVERWRITE_STATUSES = new Set(["overwrite", "conflict", "wider-acl"]);
+const PENDING_REVIEW_KEY = "zooscope.pending-review";
+
+/** Opens a review on the named cluster, or on the page's own for "". Another cluster has its own page. */
+export function openReview(
+  { dialogs }: Services,
+  cluster: string,
+  operation: Operation,
+  parameters: PlanParameters,
+  options: ReviewOptions = {},
+): void {
+  if (!cluster) return dialogs.open(new ReviewDialog(operation, parameters, options));
+  // The request is not in the URL, so that a link cannot open a review with its answers filled in.
+  const page = otherClusterUrl(cluster, "/znodes");
+  sessionStorage.setItem(PENDING_REVIEW_KEY, JSON.stringify([page, operation, parameters]));
+  location.assign(withQuery(page, { znode: parameters.path }));
+}
+
+/** Opens the review for which `openReview` has loaded this page, if there is one. */
+export function openPendingReview(services: Services): void {
+  // The browser can deny access to the storage, but a user who may only read never needs it.
+  if (!services.permissions.paths.canDoMoreThanRead) return;
+  const pending = sessionStorage.getItem(PENDING_REVIEW_KEY);
+  if (!pending) return;
+  sessionStorage.removeItem(PENDING_REVIEW_KEY);
+  const [page, operation, parameters] = JSON.parse(pending) as [string, Operation, PlanParameters];
+  if (page === clusterUrl("/znodes")) openReview(services, "", operation, parameters);
+}
 
 /** Shows what a copy, move, import, upload or restore would change, asks for the choices that it needs, and applies it. */
 @customElement("zs-review-dialog")
@@ -74,8 +99,6 @@ export class ReviewDialog extends Dialog {
 
   @state() parameters: PlanParameters;
   @state() private file: File | null;
-  /** The row that the user has selected. It stays selected in the next plan. */
-  @state() private selected: Difference | null = null;
   /** The text that the user has typed to confirm a move. It must equal the source path. */
   @state() private confirmation = "";
   /** The ID of the dry run in progress, or "". */
@@ -83,6 +106,11 @@ export class ReviewDialog extends Dialog {
   private unusedDryRun: Job | undefined;
 
   private readonly aclRecording = new AclRecordingOption(this);
+  private readonly changes = new ReviewChanges(this);
+  private readonly otherPermissions = new Task(this, {
+    args: () => [this.targetCluster] as const,
+    task: ([cluster]) => this.services.permissions.fetchFor(cluster),
+  });
   private readonly restore: RestoreChoices | null;
   /**
    * The parent of a restore's destination. A restore needs it to exist, whereas the other operations can create it.
@@ -121,7 +149,6 @@ export class ReviewDialog extends Dialog {
     this.unusedDryRun = options.dryRun;
     this.restore = operation === "restore" ? new RestoreChoices(this, this.choose) : null;
     this.observe(() => this.services.jobs);
-    this.addEventListener("keydown", (event) => this.querySelector<JobReport>("zs-job-report")?.handleArrowKey(event));
   }
 
   /**
@@ -204,12 +231,15 @@ export class ReviewDialog extends Dialog {
     return listQuestions(this.operation, this.parameters, report, { canDelete: this.canDelete });
   }
 
+  /** The user's permissions on the cluster that is written. */
+  private get permissions(): PathPermissions {
+    return this.targetCluster ? (this.otherPermissions.value ?? PathPermissions.NONE) : this.services.permissions.paths;
+  }
+
   private get canDelete(): boolean {
-    // The page does not know the permissions on another cluster.
-    if (this.parameters.cluster) return true;
     // An import into / skips /zookeeper, and so do its deletions. That protected path is therefore no obstacle.
-    const { paths } = this.services.permissions;
-    return paths.allows("subtree.delete", this.destination) && !paths.listImportObstacles(this.destination).length;
+    const { permissions, destination } = this;
+    return permissions.allows("subtree.delete", destination) && !permissions.listImportObstacles(destination).length;
   }
 
   protected override render(): TemplateResult {
@@ -274,6 +304,8 @@ export class ReviewDialog extends Dialog {
     const progress = this.isLoading && job?.state === "running" ? job.message : "";
     const remarks = progress || [report.remarks, ...(report.inherited_acls ?? [])].join(" ").trim();
     const obstacle = this.isLoading || this.hasOpenQuestion(report) ? null : (dryRun.plan?.obstacle ?? null);
+    const verb = this.verb.split(" ")[0]!;
+    const exclusions = this.operation === "move" ? null : new Exclusions(verb, parameters, dryRun, this.choose);
     return html`<p class="review-summary" role="status" aria-busy=${this.isLoading}>
         <b>${escapeInvisible(report.summary ?? "")}</b> <small>${escapeInvisible(localizeTimes(remarks))}</small>
       </p>
@@ -282,39 +314,13 @@ export class ReviewDialog extends Dialog {
         ${this.listQuestions(report).map((question) => renderQuestion(question, parameters, this.choose))}
       </div>
       ${errorNote(obstacle)} ${renderWriteWarnings([dryRun])} ${renderCounterWarning(report)}
-      ${report.differences.length ? this.renderChanges(dryRun, report.differences) : nothing}`;
-  }
-
-  private renderChanges(dryRun: Job, rows: readonly Difference[]): TemplateResult {
-    const verb = this.verb.split(" ")[0]!;
-    const exclusions = this.operation === "move" ? null : new Exclusions(verb, this.parameters, dryRun, this.choose);
-    // A value that was written just before the restore point may be the bad one, so it says more than an empty parent.
-    const recentPath = dryRun.report?.context?.groups.find(({ kind }) => kind === "data")?.path;
-    const row =
-      rows.find(({ path, source }) => path === this.selected?.path && source === this.selected.source) ??
-      rows.find(({ status, frequent }) => OVERWRITE_STATUSES.has(status) && !frequent) ??
-      rows.find((each) => !each.frequent && resolveDifferencePath(dryRun, each) === recentPath) ??
-      rows[0]!;
-    const selection: RowSelection = {
-      row,
-      select: (difference) => (this.selected = difference),
-      renderControl: (path, difference, isGroup) => exclusions?.renderCheckbox(path, difference, isGroup),
-    };
-    const hasDescendants = rows.some(({ path, status }) => status !== "extra" && isUnder(`/${path}`, `/${row.path}`));
-    return html`<div class="review-changes" aria-busy=${this.isLoading}>
-      <zs-job-report .job=${dryRun} .selection=${selection}></zs-job-report>
-      <section class="review-values" aria-label="Selected znode">
-        ${keyed(row, html`<zs-review-values .job=${dryRun} .difference=${row} .file=${this.file} .targetCluster=${this.targetCluster}></zs-review-values>`)}
-        ${hasDescendants && row.path ? exclusions?.renderSubtreeLink(resolveDifferencePath(dryRun, row)!) : nothing}
-      </section>
-    </div>`;
+      ${this.changes.render(dryRun, this.file, exclusions, this.isLoading)}`;
   }
 
   private renderFoldedOptions(): TemplateResult {
     const { operation, parameters, canDelete } = this;
     const report = this.dryRun?.report;
-    // The page does not know the permissions on another cluster.
-    const canUndo = Boolean(parameters.cluster) || this.services.permissions.paths.allowsRestore(this.destination);
+    const canUndo = this.permissions.allowsRestore(this.destination);
     return html`<details class="review-options" @toggle=${({ target }: Event) => scrollIntoView(target as Element)}>
       <summary>Options</summary>
       <fieldset ?disabled=${this.lacksFile}>
