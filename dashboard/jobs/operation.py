@@ -166,7 +166,8 @@ class SubtreeOperation(ABC):
         self._context.message = "Checking for changes since the dry run"
         await self._apply()
         self._applier.raise_if_conflicts()
-        return Outcome("done", f"{self._format_applied()}.{self._summary.notes}", report=self._report.serialize())
+        fields.summary = shorten(f"{self._format_applied()}.")
+        return Outcome("done", fields.summary + self._summary.notes, report=self._report.serialize())
 
     async def _count_unrestorable(self) -> int | None:
         client, root, _ = self._deleted_side

@@ -117,9 +117,9 @@ class Report(Struct, omit_defaults=True):
     counter_reset_count: int = 0
     # What to consider first, such as what the application that owns the znodes says about changing them.
     warnings: list[str] = []
-    # For the dry run of a copy, move, import, upload or restore: what it would do, in one sentence.
+    # In one sentence, what a completed job has written, or what the dry run of a transfer would write.
     summary: str = ""
-    # For the same dry runs: what the rows do not show.
+    # For the dry run of a copy, move, import, upload or restore: what the rows do not show.
     remarks: str = ""
     # For the same dry runs: the number of existing znodes that differ, whatever happens to them.
     differing_count: int = 0

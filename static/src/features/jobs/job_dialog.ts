@@ -15,7 +15,6 @@ import {
   isUneventful,
   jobTitle,
   jobVerb,
-  localizeTimes,
   renderCounterWarning,
   renderJobProgress,
   renderJobStatus,
@@ -69,6 +68,7 @@ export class JobDialog extends Dialog {
     const { job } = this;
     const { isNew = true } = this.options;
     if (job?.state === "running") {
+      this.services.jobs.undoFinders.set(job.id, this.findUndo);
       this.unsubscribe = this.services.jobs.onEnd(job.id, this.handleEnd);
     } else if (job && isNew) {
       // A small job can end before the response to its request arrives. Wait until the current render is over.
@@ -150,6 +150,8 @@ export class JobDialog extends Dialog {
     this.services.navigation.showZnode(path);
   };
 
+  private readonly findUndo = (job: Job) => this.options.getFollowUps?.(job).find(({ isUndo }) => isUndo)?.onClick;
+
   private readonly handleEnd = (job: Job): void => {
     const { selection } = this.view;
     const destinationPath = writtenRoot(job);
@@ -158,9 +160,8 @@ export class JobDialog extends Dialog {
     if (destinationPath !== null && isRename(job) && !isInspected) this.services.navigation.showZnode(destinationPath);
     this.options.onEnd?.(job);
     if (!isUneventful(job)) return;
-    const undo = this.getFollowUps(job).find(({ isUndo }) => isUndo)?.onClick;
     this.close();
-    this.services.toasts.add("done", `${jobTitle(job)}: done.`, localizeTimes(job.message), { undo });
+    this.services.jobs.showToast(job, this.findUndo(job));
   };
 
   private async stop(job: Job): Promise<void> {

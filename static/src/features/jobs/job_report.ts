@@ -150,6 +150,7 @@ export class JobReport extends AppComponent {
   /** The only status to list, or "" to list all differences. */
   @state() private statusFilter = "";
   @state() private showsAllRows = false;
+  @state() private showsFrequentRows = false;
   /** In a review, the status that each path had before the user left it out. */
   private readonly includedStatuses = new Map<string, string>();
 
@@ -240,12 +241,17 @@ export class JobReport extends AppComponent {
   private renderDifferences({ differences }: Report): TemplateResult | typeof nothing {
     const matches = differences.filter(this.matchesFilter);
     if (!matches.length) return nothing;
-    const sections = this.splitIntoSections(matches).map((rows) =>
+    const foldsFrequent = this.selection && this.job.parameters.exclude_frequent && !this.showsFrequentRows;
+    const unfolded = matches.filter(({ frequent }) => !(frequent && foldsFrequent));
+    const unfoldButton = html`<button type="button" class="btn-text" @click=${() => (this.showsFrequentRows = true)}>
+      Show ${formatCount(matches.length - unfolded.length)} left out as changing often
+    </button>`;
+    const sections = this.splitIntoSections(unfolded).map((rows) =>
       this.showsAllRows ? rows : rows.slice(0, INITIAL_ROW_COUNT),
     );
     const visible = sections.flat();
     const showAllButton = html`<button type="button" class="btn-text" @click=${() => (this.showsAllRows = true)}>
-      Show ${formatCount(matches.length - visible.length)} more
+      Show ${formatCount(unfolded.length - visible.length)} more
     </button>`;
     return html`<ul tabindex=${this.showZnode || this.selection ? nothing : 0}>
         ${sections.map((section) =>
@@ -256,7 +262,8 @@ export class JobReport extends AppComponent {
           ),
         )}
       </ul>
-      ${matches.length > visible.length ? showAllButton : nothing}`;
+      ${unfolded.length > visible.length ? showAllButton : nothing}
+      ${matches.length > unfolded.length ? unfoldButton : nothing}`;
   }
 
   private renderRow(row: DifferenceRow, section: readonly Difference[]): TemplateResult {

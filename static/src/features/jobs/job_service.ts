@@ -7,7 +7,7 @@ import { askToListAll, MANY_CHILDREN } from "../../ui/list_all_dialog";
 import { Observable } from "../../ui/observable";
 import type { PermissionStore } from "../../ui/permission_store";
 import type { ToastQueue } from "../../ui/toasts";
-import { getJobError, jobTitle, localizeTimes, writtenRoot } from "./job_summary";
+import { getJobError, isClean, jobTitle, localizeTimes, writtenRoot } from "./job_summary";
 
 /** Before a restore starts, the web server waits up to 60 s for a search of the history. */
 const RESTORE_TIMEOUT_MS = 65_000;
@@ -40,6 +40,8 @@ export class JobService extends Observable {
   readonly uploads = new Map<string, File>();
   /** The other cluster of each job that this page has started. A job's parameters do not name a private cluster. */
   private readonly otherClusters = new Map<string, string>();
+  /** Finds the Undo action for the toast of a job that ends after its dialog has been closed. */
+  readonly undoFinders = new Map<string, (job: Job) => (() => void) | undefined>();
   private readonly endListeners = new Map<string, (job: Job) => void>();
   /**
    * Maps the ID of each running dry run or diff to a function that starts it again with `list_all`. A job without that
@@ -211,6 +213,15 @@ export class JobService extends Observable {
     return ok ? value.job : known;
   }
 
+  /** Reports the end of a job. Only a problem or a warning takes more than one sentence. */
+  showToast(job: Job, undo: (() => void) | undefined): void {
+    const title = `${jobTitle(job)}: ${job.state}.`;
+    const summary = job.parameters.dry_run_id ? job.report?.summary : "";
+    const tone = job.state === "done" || job.state === "unknown" ? job.state : "problem";
+    if (isClean(job)) this.toasts.add(tone, localizeTimes(summary || title), "", { undo });
+    else this.toasts.add(tone, title, localizeTimes(job.message), { undo });
+  }
+
   private reset(): void {
     clearTimeout(this.pollTimer);
     this.all = [];
@@ -234,9 +245,9 @@ export class JobService extends Observable {
     this.restarts.delete(job.id);
     if (listener && restart && job.problem?.code === MANY_CHILDREN && this.dialogs.current)
       return void this.offerRestart(job, job.problem, restart, listener);
-    if (listener) return listener(job);
-    const tone = job.state === "done" || job.state === "unknown" ? job.state : "problem";
-    this.toasts.add(tone, `${jobTitle(job)}: ${job.state}.`, localizeTimes(job.message));
+    if (listener) listener(job);
+    else this.showToast(job, this.undoFinders.get(job.id)?.(job));
+    this.undoFinders.delete(job.id);
   }
 
   /** Asks whether to list a very large number of children. If the user agrees, a new job replaces the refused job. */

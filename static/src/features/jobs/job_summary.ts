@@ -85,13 +85,17 @@ export function hasWarning({ warnings, counter_resets: resets, incomplete, resto
   return Boolean(warnings?.length || resets?.length || incomplete || point?.gaps?.length);
 }
 
+/** Whether a job has completed without a warning, and without finding anything that its dry run did not show. */
+export function isClean({ state, report }: Job): boolean {
+  if (state !== "done" || !report || hasWarning(report)) return false;
+  return !["conflict", "refused", "rewritten"].some((status) => report.counts[status]);
+}
+
 /** Whether a job has quickly written exactly its plan, without a warning. */
 export function isUneventful(job: Job): boolean {
-  const { state, parameters, report, started_at: startedAt, ended_at: endedAt } = job;
-  if (state !== "done" || !parameters.dry_run_id || !report || hasWarning(report)) return false;
-  const hasSurprise = ["conflict", "refused", "rewritten"].some((status) => report.counts[status]);
-  const isExact = job.done === job.total && !hasSurprise && !parameters.include_changes;
-  return isExact && (endedAt ?? Infinity) - startedAt <= QUICK_JOB_MS;
+  const { parameters, started_at: startedAt, ended_at: endedAt } = job;
+  const isExact = Boolean(parameters.dry_run_id) && job.done === job.total && !parameters.include_changes;
+  return isClean(job) && isExact && (endedAt ?? Infinity) - startedAt <= QUICK_JOB_MS;
 }
 
 /** Returns the root of the subtree that a completed transfer has written, or null. */

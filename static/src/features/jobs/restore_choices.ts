@@ -109,6 +109,7 @@ export class RestoreChoices {
   renderContext({ context, restore_point: restorePoint }: Report): unknown {
     if (!context || !restorePoint) return nothing;
     const { groups, omissions } = context;
+    if (!groups.length && !omissions.length) return nothing;
     const shown = this.isContextExpanded ? groups : groups.slice(0, CONTEXT_LINES);
     const toggle = (): void => {
       this.isContextExpanded = !this.isContextExpanded;
@@ -119,9 +120,7 @@ export class RestoreChoices {
       : `Show ${formatCount(groups.length - shown.length)} more`;
     return html`<section class="review-context" aria-label="Changes that stay">
       <p>
-        <b
-          >${groups.length ? "These changes from the minute before will stay." : "No changes were recorded in the minute before."}</b
-        >
+        ${groups.length ? html`<b>These changes from the minute before will stay.</b>` : nothing}
         ${localizeTimes(omissions.join(" "))}
         ${groups.length > CONTEXT_LINES ? renderLink(toggleLabel, toggle) : nothing}
       </p>

@@ -404,8 +404,19 @@ export class ReviewDialog extends Dialog {
     return this.services.jobs.send(`/api/jobs/${this.operation}`, parameters, this.file);
   }
 
+  /** Offers to restore the destination. After a move, that could remove the only copy of a znode. */
+  private offerUndo({ report }: Job): FollowUp[] {
+    const { operation, services, targetCluster, destination: path } = this;
+    const { counts = {}, undo_before: before } = report ?? {};
+    if (operation === "move" || operation === "restore" || !(counts["overwrite"] || counts["delete"])) return [];
+    if (!before || !this.permissions.allowsRestore(path)) return [];
+    // No answer is preselected, because the restore also lists what other clients have written since.
+    const onClick = () => openReview(services, targetCluster, "restore", { path, before });
+    return [{ label: "Undo…", variant: "quiet", onClick, isUndo: true }];
+  }
+
   private readonly getFollowUps = (job: Job): FollowUp[] => {
-    if (job.state === "done") return [];
+    if (job.state === "done") return this.offerUndo(job);
     const { operation, parameters, file } = this;
     const restorePoint = job.report?.restore_point;
     const review = (changes: Partial<PlanParameters>): void => {

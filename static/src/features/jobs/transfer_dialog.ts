@@ -22,11 +22,13 @@ const VERBS: Record<TransferOperation, string> = { copy: "Copy", move: "Rename o
 /** The value of `DestinationField.cluster` for the cluster that the page shows. */
 const CURRENT_CLUSTER = "";
 
-const NOTES: Record<TransferOperation, string> = {
+/** A larger job takes several batches. These limits match those in dashboard/jobs/applier.py and move.py. */
+const MAX_BATCH_ZNODES: Record<TransferOperation, number> = { copy: 500, move: 400 };
+const MAX_BATCH_BYTES = 800_000;
+
+const BATCH_NOTES: Record<TransferOperation, string> = {
   copy: "Copies in batches. If the job stops early, run it again to resume.",
-  move:
-    "Up to 400 znodes are moved atomically. Larger subtrees are copied in batches and then deleted. " +
-    "Versions and timestamps are reset.",
+  move: "This subtree is too large to move atomically. It is copied in batches and then deleted.",
 };
 
 export function toClusterChoice({ name, title, label, isCurrent }: ClusterSummary): { value: string; label: string } {
@@ -117,8 +119,14 @@ export class TransferDialog extends Dialog {
 
   protected override render(): TemplateResult {
     const { operation, destination } = this;
+    const { znodes = 0, bytes = 0 } = this.counter.total ?? {};
+    const hasBatches = znodes > MAX_BATCH_ZNODES[operation] || bytes > MAX_BATCH_BYTES;
+    const notes = [hasBatches && BATCH_NOTES[operation], !this.isCopy && "Versions and timestamps are reset."].filter(
+      Boolean,
+    );
     const fields = html`${pathHeading(VERBS[operation], this.path)} ${this.counter.render()} ${this.hiddenAcls.render()}
-    ${this.renderClusterField()} ${destination.render({ autofocus: true })} ${note("plain", NOTES[operation])}`;
+    ${this.renderClusterField()} ${destination.render({ autofocus: true })}
+    ${notes.length ? note("plain", notes.join(" ")) : nothing}`;
     return this.form.render(fields, { label: this.isLeafRename ? "Rename" : "Dry run" });
   }
 

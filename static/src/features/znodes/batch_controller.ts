@@ -28,6 +28,8 @@ interface BatchOptions {
   /** Names the operation, such as "Delete 3 znodes". */
   describe(): string;
   runStep(path: string): Promise<Pick<Outcome, "ok" | "error"> & { warnings?: readonly (string | undefined)[] }>;
+  /** Returns the action that undoes the steps so far, if there is one. */
+  getUndo?(): (() => void) | undefined;
   /** Called when the user clicks Stop. */
   onStop?(): void;
 }
@@ -67,6 +69,11 @@ export class BatchController implements ReactiveController {
 
   private get steps(): BatchStep[] {
     return this.startedSteps ?? this.options.getPaths().map((path) => ({ path, state: "waiting", error: null }));
+  }
+
+  /** Whether every step is done, and there is nothing else to read about them. */
+  get isClean(): boolean {
+    return this.countSteps("done") === this.steps.length && !this.warnings.size;
   }
 
   /** Summarizes the progress, such as "3 of 5 done; 1 failed, 1 pending." */
@@ -132,11 +139,15 @@ export class BatchController implements ReactiveController {
     const stopButton = html`<button type="button" autofocus class="btn-quiet" ?disabled=${isStopping} @click=${stop}>
       ${isStopping ? "Stopping…" : "Stop"}
     </button>`;
+    const undo = this.phase === "finished" && this.options.getUndo?.();
+    const undoButton = undo ? html`<button type="button" class="btn-quiet" @click=${undo}>Undo…</button>` : nothing;
     return html`<div class="dialog-form">
       <h2 id="dialog-title">${this.options.describe()}</h2>
       ${this.renderSteps()} ${[...this.warnings].map((warning) => note("unknown", warning))}
       <p class="job-status" aria-live="polite">${this.summary} <span aria-live="off">${progress}</span></p>
-      <div class="button-row">${this.phase === "finished" ? closeButton(this.host.close) : stopButton}</div>
+      <div class="button-row">
+        ${this.phase === "finished" ? closeButton(this.host.close) : stopButton} ${undoButton}
+      </div>
     </div>`;
   }
 
@@ -158,6 +169,7 @@ export class BatchController implements ReactiveController {
       isComplete ? "done" : "problem",
       title,
       [this.summary, ...this.warnings].join(" "),
+      { undo: this.options.getUndo?.() },
     );
   }
 

@@ -2,7 +2,7 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import { renderZnodePath } from "../../format/names";
 import { formatBytes, formatCount, pluralize } from "../../format/numbers";
-import { subtreeRoots } from "../../format/paths";
+import { parentOf, ROOT, subtreeRoots } from "../../format/paths";
 import type { ErrorInfo } from "../../live/protocol";
 import { Dialog } from "../../ui/dialog";
 import { FormController, note } from "../../ui/form";
@@ -43,6 +43,8 @@ export class BulkDeleteDialog extends Dialog {
   /** The selected paths, without those that are inside another selected subtree. */
   private readonly paths: readonly string[];
   private readonly znodes: readonly SelectedZnode[];
+  /** Identifies the first deletion, for a restore. It is "" until something has been deleted. */
+  private undoBefore = "";
 
   /** Counts each subtree, until all counts have succeeded. */
   private readonly counter: SubtreeCounter = new SubtreeCounter(this, () => this.paths, {
@@ -57,6 +59,7 @@ export class BulkDeleteDialog extends Dialog {
     getPaths: () => this.paths,
     describe: () => this.heading,
     runStep: (path) => this.deletePath(path),
+    getUndo: () => this.getUndo(),
     onStop: () => {
       // A job can wait a long time for ACLs before its first deletion. After it reports one, it finishes its subtree.
       if (this.runningJob?.done === 0) void this.services.jobs.cancel(this.jobId);
@@ -66,7 +69,7 @@ export class BulkDeleteDialog extends Dialog {
     describe: () => this.heading,
     isValid: () => this.isValid,
     send: () => this.batch.run(),
-    onSuccess: () => this.services.znodeSelection.clear(),
+    onSuccess: () => this.handleEnd(),
   });
 
   constructor(selection: readonly SelectedZnode[]) {
@@ -162,6 +165,21 @@ export class BulkDeleteDialog extends Dialog {
     return html`${note("problem", `${subject} children, which will also be deleted.`)} ${this.plans.render()}`;
   }
 
+  /** One restore covers the selection only if its znodes share a parent. That of the root would cover every application. */
+  private getUndo(): (() => void) | undefined {
+    const [parent = ROOT, ...others] = new Set(this.paths.map(parentOf));
+    if (parent === ROOT || others.length || !this.undoBefore) return undefined;
+    return this.services.znodeActions.getRestoreAction(parent, this.undoBefore);
+  }
+
+  private handleEnd(): void {
+    const { toasts, znodeSelection } = this.services;
+    znodeSelection.clear();
+    if (!this.batch.isClean || !this.isConnected) return;
+    toasts.add("done", `Deleted ${pluralize(this.znodeCount, "znode")}.`, "", { undo: this.getUndo() });
+    this.close();
+  }
+
   private async deletePath(path: string) {
     const size = this.counter.get(path);
     const znode = this.znodes.find((candidate) => candidate.path === path);
@@ -172,7 +190,9 @@ export class BulkDeleteDialog extends Dialog {
     const { version, czxid } = znode;
     if (version === ANY_VERSION) return { ok: false, error: UNCHECKABLE_VERSION };
     const outcome = await this.services.api.request("DELETE", "/api/znodes", { query: { path, version, czxid } });
-    return outcome.ok ? { ...outcome, warnings: [outcome.value.history_warning] } : outcome;
+    if (!outcome.ok) return outcome;
+    this.undoBefore ||= outcome.value.zxid ?? "";
+    return { ...outcome, warnings: [outcome.value.history_warning] };
   }
 
   private async deleteSubtree(path: string) {
@@ -181,6 +201,7 @@ export class BulkDeleteDialog extends Dialog {
     this.jobId = outcome.value.job.id;
     const job = await this.services.jobs.waitFor(this.jobId);
     const error = getJobError(job);
+    if (job.done) this.undoBefore ||= job.report?.undo_before ?? "";
     // The user has already read the warnings of the dry run.
     const known = this.plans.get(path)?.report?.warnings ?? [];
     return { ok: !error, error, warnings: (job.report?.warnings ?? []).filter((text) => !known.includes(text)) };

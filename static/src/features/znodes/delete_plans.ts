@@ -73,8 +73,12 @@ export class DeletePlans {
     const description =
       "Also delete znodes that are created or changed from now on. Otherwise, a change stops the job.";
     return html`${renderWriteWarnings([...(dryRuns?.values() ?? [])])} ${errorNote(this.isRunning ? null : error)}
-    ${checkbox("Include later changes", description, this.includesChanges, setIncludesChanges)}
-    ${this.aclRecording.render()} ${this.needsRequest ? this.renderRequest() : this.renderProgress()}`;
+      <details class="form-options">
+        <summary>Options</summary>
+        ${checkbox("Include later changes", description, this.includesChanges, setIncludesChanges)}
+        ${this.aclRecording.render()}
+      </details>
+      ${this.needsRequest ? this.renderRequest() : this.renderProgress()}`;
   }
 
   private renderRequest(): TemplateResult {

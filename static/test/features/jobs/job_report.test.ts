@@ -1,7 +1,7 @@
 // A difference is one line of a job's report: a status, and a path that is relative to the root of the subtree.
 import { describe, expect, it } from "vitest";
 import type { Job } from "../../../src/api/endpoints";
-import { resolveDifferencePath } from "../../../src/features/jobs/comparison";
+import { resolveDifferencePath } from "../../../src/features/jobs/job_summary";
 import { buildDifferenceTree } from "../../../src/features/jobs/job_report";
 import { formatDifferenceStatus } from "../../../src/features/jobs/job_report";
 import { createJob, OperatorPage } from "./support";
