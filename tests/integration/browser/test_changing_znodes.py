@@ -196,9 +196,13 @@ def test_bulk_delete_removes_selected_znodes(operator: Page, demo: Demo) -> None
         expect(operator.tab.get_by_role("tree")).to_be_focused()
         operator.tab.keyboard.press("Delete")
         dialog(operator).get_by_role("button", name="Delete 2 znodes").click()
-        expect(dialog(operator)).to_contain_text("2 of 2 done.")
+        toast = operator.find(".toast", "Deleted 2 znodes.")
+        expect(toast).to_be_visible()
         client.sync(ROOT_PATH)
         assert [name for name in client.get_children(ROOT_PATH) if name.startswith("0-")] == ["0-b"]
+        toast.get_by_role("button", name="Undo").click()
+        dialog(operator).get_by_role("button", name="Restore 2 znodes").click()
+        operator.finish_job("Restored 2 of 2 znodes")
 
 
 @pytest.mark.thorough
@@ -325,12 +329,9 @@ def test_diff_compares_two_subtrees(operator: Page, demo: Demo) -> None:
     choose_action(operator, "Diff")
     dialog(operator).get_by_label("Other path").fill(f"{ROOT_PATH}/right")
     dialog(operator).get_by_role("button", name="Diff").click()
-    expect(dialog(operator)).to_contain_text(f"Left: {ROOT_PATH}/left")
-    expect(dialog(operator)).to_contain_text(f"Right: {ROOT_PATH}/right")
-    expect(dialog(operator).locator(".report")).to_contain_text("1 differ")
+    expect(dialog(operator)).to_contain_text(f"1 znode differs, 1 is only in {ROOT_PATH}/right")
     dialog(operator).get_by_role("button", name=f"{ROOT_PATH}/right/y").click()
-    dialog(operator).locator(".value-diff-sides").get_by_role("button", name=f"{ROOT_PATH}/right/y", exact=True).click()
-    expect(operator.find(".inspector .znode-name")).to_contain_text("y")
+    expect(dialog(operator).locator(".value-diff-sides")).to_contain_text(f"{ROOT_PATH}/left/y: absent")
 
 
 @pytest.mark.thorough
@@ -342,7 +343,7 @@ def test_diff_copies_all_differences(operator: Page, demo: Demo) -> None:
         choose_action(operator, "Diff")
         dialog(operator).get_by_label("Other path").fill(f"{ROOT_PATH}/new")
         dialog(operator).get_by_role("button", name="Diff").click()
-        dialog(operator).get_by_role("button", name="Copy all to the left").click()
+        dialog(operator).get_by_role("button", name=f"Copy to {ROOT_PATH}/old").click()
         dialog(operator).get_by_role("button", name="Overwrite 1, create 2").click()
         operator.finish_job("Copied 3 of 3")
         client.sync(ROOT_PATH)

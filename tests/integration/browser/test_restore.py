@@ -109,6 +109,7 @@ def test_counter_is_kept_by_choice(operator: Page, client: KazooClient, root: st
     dialog = choose_action(operator, root, "Restore…")
     expect(dialog).to_contain_text(f"repeated changes of {root}/2")
     dialog.get_by_role("button", name="1 deletion").click()
+    dialog.get_by_role("button", name="Show 1 left out as changing often").click()
     expect(dialog.locator(".report li").last).to_contain_text("changes often")
     dialog.get_by_label("Leave it out").uncheck()
     expect(dialog.get_by_label("Keep")).to_be_visible()
@@ -220,7 +221,7 @@ def test_guide_gives_the_exact_tree_beside_an_application(operator: Page, client
         expect(rows).to_have_count(2 if accident == "upload" else 1)
         rows.last.click()
         expect_changed_line(dialog, "wrong", "limit=3")
-        expect(dialog.locator(".report li[data-status]").last).to_contain_text("changes often")
+        expect(dialog.locator(".report")).to_contain_text("left out as changing often")
         dialog.get_by_role("radio", name="Overwrite").check()
         dialog.get_by_role("group", name="4 znodes are newer").get_by_label("Delete").check()
         expect(dialog.get_by_label("Leave them out")).to_be_checked()
@@ -240,9 +241,9 @@ def test_diff_opens_on_its_first_changed_line(operator: Page, client: KazooClien
     dialog = choose_action(operator, f"{root}/left", "Diff…")
     dialog.get_by_label("Other path").fill(f"{root}/right")
     dialog.get_by_role("button", name="Diff").click()
-    expect_changed_line(dialog, "a=left", "a=right")
+    expect_changed_line(dialog, "a=right", "a=left")
     operator.tab.keyboard.press("ArrowDown")
-    expect_changed_line(dialog, "b=left", "b=right")
+    expect_changed_line(dialog, "b=right", "b=left")
 
 
 def test_copy_shows_its_changed_lines(operator: Page, client: KazooClient, root: str) -> None:

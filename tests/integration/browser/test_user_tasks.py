@@ -335,7 +335,7 @@ def test_ui_and_api_search_find_the_same_znodes(operator: Page, client: KazooCli
 
 
 def test_diff_subtrees_and_copy_differences(operator: Page, client: KazooClient) -> None:
-    """The report stays open after each copy, and single-line values are pretty-printed for the diff."""
+    """Single-line values are pretty-printed for the diff."""
     for environment, pool in (("staging", 20), ("production", 50)):
         client.create(f"{ROOT_PATH}/{environment}", b"")
         client.create(f"{ROOT_PATH}/{environment}/db", b'{"host":"db","pool":%d}' % pool)
@@ -349,19 +349,15 @@ def test_diff_subtrees_and_copy_differences(operator: Page, client: KazooClient)
     user.type_text(f"{ROOT_PATH}/production", operator.tab.get_by_label("Other path"))
     expect(dialog.get_by_role("button", name="Diff")).to_be_enabled()
     user.press("Enter")
-    expect(dialog.locator(".cm-merge-a .cm-changedLine")).to_have_text('  "pool": 20')
-    expect(dialog.locator(".cm-merge-b .cm-changedLine")).to_have_text('  "pool": 50')
-    user.click(dialog.get_by_role("button", name=f"Write to {ROOT_PATH}/production/db"))
-    user.click(operator.button("Overwrite"))
-    expect(dialog.locator(".report li[data-status]", has_text="db")).to_have_count(0)
-    expect(dialog.locator(".report-counts")).not_to_contain_text("differ")
+    expect(dialog.locator(".cm-merge-a .cm-changedLine")).to_have_text('  "pool": 50')
+    expect(dialog.locator(".cm-merge-b .cm-changedLine")).to_have_text('  "pool": 20')
+    user.click(dialog.get_by_role("button", name=f"Copy to {ROOT_PATH}/production"))
+    user.click(dialog.get_by_role("button", name="Overwrite 1, create 2"))
+    operator.finish_job("Copied 3 of 3")
+    client.sync(ROOT_PATH)
     assert client.get(f"{ROOT_PATH}/production/db")[0] == b'{"host":"db","pool":20}'
-    user.press("Enter")  # The focus has moved to the next difference.
-    user.click(dialog.get_by_role("button", name=f"Copy recursively to {ROOT_PATH}/production/flags"))
-    user.click(dialog.get_by_role("button", name="Copy 2 znodes to"))
-    expect(dialog.locator(".report-counts")).not_to_contain_text("only on the left")
     assert client.get(f"{ROOT_PATH}/production/flags/beta")[0] == b"on"
-    assert user.steps == 10
+    assert user.steps == 7
 
 
 @pytest.mark.thorough

@@ -188,7 +188,9 @@ export class JobReport extends AppComponent {
       if (!sections.has(key)) sections.set(key, []);
       sections.get(key)!.push(row);
     }
-    return [...sections.keys()].toSorted().map((key) => sections.get(key)!.toSorted(byPath));
+    return [...sections.keys()]
+      .toSorted()
+      .map((key) => (hasCheckboxes ? sections.get(key)!.toSorted(byPath) : sections.get(key)!));
   }
 
   /** Lets the up and down keys show the values of the neighboring row, unless the focused control uses them. */

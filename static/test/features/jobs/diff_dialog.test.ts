@@ -1,65 +1,74 @@
 import { expect, it } from "vitest";
-import { DiffDialog } from "../../../src/features/jobs";
-import { openDiff } from "./fake_diff_api";
-import type { OperatorPage } from "./support";
+import type { Job } from "../../../src/api/endpoints";
+import { DiffReview } from "../../../src/features/jobs/diff_review";
+import { permissionsFromNames } from "../../../src/live/permissions";
+import { waitFor } from "../../support/clock";
+import { createJob, OperatorPage } from "./support";
 
-/**
- * Makes the fake server finish each copy job at once and report `counts`. Returns the list in which the bodies of the
- * copy requests are collected.
- */
-function stubCopyJobs(page: OperatorPage, counts: { create: number; overwrite: number }): unknown[] {
-  const requests: unknown[] = [];
-  page.server.handlers.unshift(({ pathname, body }) => {
-    if (pathname !== "/api/jobs/copy") return undefined;
-    requests.push(body);
-    const { path, to, dry_run } = body as { path: string; to: string; dry_run: boolean };
-    return {
-      job: {
-        id: `copy${requests.length}`,
-        kind: "subtree.copy",
-        message: "",
-        path,
-        state: "done",
-        parameters: { to, dry_run },
-        report: { counts, differences: [] },
-      },
-    };
-  });
-  return requests;
+const SIDE = { source: "live", path: "/a/x", exists: true, data: btoa("old"), acl: [], missing_reason: "" };
+
+const TWO_SUBTREES: Partial<Job> = { kind: "subtree.diff", parameters: { left: "/a", right: "/b" } };
+
+/** Opens a finished diff of /a. `rows` maps each path to its status. */
+async function openDiff(
+  fields: Partial<Job>,
+  rows: Record<string, string>,
+  values: object = { old: SIDE, new: SIDE },
+  prepare: (page: OperatorPage) => void = () => {},
+): Promise<OperatorPage> {
+  const page = await OperatorPage.create(({ pathname }) => (pathname.endsWith("/values") ? values : undefined));
+  const differences = Object.entries(rows).map(([path, status]) => ({ path, status }));
+  const counts = Object.fromEntries(differences.map(({ status }) => [status, 1]));
+  page.services.jobs.all = [createJob({ path: "/a", report: { counts, differences, truncated: false }, ...fields })];
+  prepare(page);
+  await page.open(new DiffReview("job-1", { isNew: false }));
+  return page;
 }
 
-/** Answers the checks that the dialogs make before they start a job. */
-function stubPathChecks(page: OperatorPage): void {
-  // The diff dialog requires that the other path exists in the fake znode tree.
-  page.fakeTree.add("/b");
-  // The copy dialog counts the znodes to copy.
-  page.server.handlers.unshift(({ pathname }) =>
-    pathname === "/api/subtree" ? { exists: true, znodes: 2 } : undefined,
+it("names the sides, marks what a copy would create with +, and has no checkboxes", async () => {
+  const page = await openDiff(TWO_SUBTREES, { x: "only-left", y: "only-right" });
+  expect(page.texts(".report li small")).toEqual(["only in /a", "only in /b"]);
+  expect(page.texts(".report-sign")).toEqual(["+", "−"]);
+  expect(page.texts(".report input")).toEqual([]);
+});
+
+it("offers a copy only in the directions that would change something", async () => {
+  const page = await openDiff(TWO_SUBTREES, { x: "only-left" });
+  expect(page.text(".button-row")).not.toContain("Copy to /a");
+  await page.click("Copy to /b…");
+  expect(page.lastWrite?.body).toMatchObject({ path: "/a", to: "/b", existing: "overwrite", dry_run: true });
+});
+
+it("names the permission that a copy lacks", async () => {
+  const page = await openDiff(TWO_SUBTREES, { x: "differs" }, undefined, ({ services }) => {
+    services.permissions.paths = permissionsFromNames(["znode.set"]);
+  });
+  expect(page.texts(".button-row :disabled")).toEqual([
+    "Copy to /a needs subtree.copy",
+    "Copy to /b needs subtree.copy",
+  ]);
+});
+
+it("reads the other value from the export file", async () => {
+  const file = new File(['{"path":"","text":"{\\"path\\":\\"x\\"}"}\n{"path":"x","text":"old"}\n'], "a.ndjson");
+  const values = { old: SIDE, new: { ...SIDE, source: "file", data: null } };
+  const page = await openDiff({ kind: "subtree.diff-file" }, { x: "differs" }, values, ({ services }) =>
+    services.jobs.uploads.set("job-1", file),
   );
-}
+  await waitFor(() => expect(page.text(".value-diff")).toContain("The data is identical."));
+});
 
-it("copies all differences after a dry run", async () => {
-  // The fake server compares /a (left) with /b (right). "x" differs, and "new" exists only on the left.
-  const page = await openDiff({
-    "/a/x": { data: "left", version: 3 },
-    "/b/x": { data: "right", version: 7 },
-    "/a/new": { data: "", version: 0 },
+it("offers to revert an existing znode and to restore a deleted one", async () => {
+  const past = { ...SIDE, source: "history" };
+  const fields: Partial<Job> = { kind: "subtree.diff-history", parameters: { left: "/a", from: 1, to: 2 } };
+  const reverted: string[] = [];
+  const page = await openDiff(fields, { x: "changed", y: "deleted" }, { old: past, new: past }, (each) => {
+    for (const path of ["/a", "/a/x"]) each.fakeTree.add(path);
+    each.services.editor.open = (path, data) => void reverted.push(`${path} ${new TextDecoder().decode(data)}`);
   });
-  const copyRequests = stubCopyJobs(page, { create: 1, overwrite: 1 });
-  stubPathChecks(page);
-
-  await page.open(new DiffDialog("/a"));
-  await page.fill("Other path", "/b");
-  await page.click("Diff");
-  // "x" differs, so the report offers to copy in either direction. The test then copies /a to /b.
-  expect(page.text(".button-row")).toContain("Copy all to the left…");
-
-  await page.click("Copy all to the right…");
-  // "Copy all" overwrites the data and ACLs of the right side.
-  const body = { path: "/a", to: "/b", existing: "overwrite" };
-  expect(copyRequests).toEqual([{ ...body, dry_run: true }]);
-
-  // The button that confirms the copy is labeled with the counts from the dry run.
-  await page.click("Overwrite 1, create 1");
-  expect(copyRequests.slice(1)).toEqual([{ ...body, dry_run_id: expect.stringMatching(/./) }]);
+  await waitFor(() => expect(page.texts(".value-diff button")).toEqual(["Revert…"]));
+  await page.click("Revert…");
+  expect(reverted).toEqual(["/a/x old"]);
+  await page.click("/a/y");
+  await waitFor(() => expect(page.texts(".value-diff button")).toEqual(["Restore…"]));
 });

@@ -19,11 +19,6 @@ describe("resolveDifferencePath", () => {
     expect(resolve({ path: "/" }, "x", "only-left")).toBe("/x");
   });
 
-  it("returns null for a znode that exists only in an uploaded file", () => {
-    const diffWithFile = { kind: "subtree.diff-file" as const };
-    expect(resolve(diffWithFile, "x", "only-right")).toBeNull();
-  });
-
   it("resolves a created znode against the destination of a copy", () => {
     const copy = { parameters: { to: "/b" } };
     expect(resolve(copy, "x", "create")).toBe("/b/x");

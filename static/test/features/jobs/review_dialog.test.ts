@@ -187,3 +187,46 @@ it.each([
     ["y", "z", "a", "b"].map((name) => `/parent/deleted/${name}`),
   );
 });
+
+it.each([4, 150])("keeps each of %i rows of a copy in place when it is left out", async (count) => {
+  const paths = Array.from({ length: count }, (_, index) => `n${String(index).padStart(3, "0")}`);
+  const page = await OperatorPage.create(({ pathname, body }) => {
+    if (pathname !== "/api/jobs/copy") return undefined;
+    const { exclude = [] } = body as { exclude?: string[] };
+    const differences = paths.map((path, index) =>
+      exclude.includes(`/b/${path}`)
+        ? { path, status: index % 3 === 2 ? "extra" : "skip", differs: ["excluded"] }
+        : { path, status: ["overwrite", "create", "delete"][index % 3]! },
+    );
+    const report = { counts: { create: 1 }, differences, truncated: false };
+    return {
+      job: createJob({ id: `job-${exclude.length}`, kind: "subtree.copy", parameters: { to: "/b", exclude }, report }),
+    };
+  });
+  await page.open(new ReviewDialog("copy", { path: "/a", to: "/b", delete_extra: true }));
+  const order = page.texts(".report li .link");
+  for (const path of paths.slice(0, 3)) {
+    page.find(`.review-include[aria-label$="/b/${path}"]`).click();
+    await page.settle();
+    expect(page.texts(".report li .link")).toEqual(order);
+  }
+  expect(page.lastWrite?.body).toMatchObject({ exclude: ["/b/n000", "/b/n001", "/b/n002"] });
+});
+
+it.each([
+  ["copy", { overwrite: 1 }, true],
+  ["copy", { create: 1 }, false],
+  ["move", { overwrite: 1, delete: 1 }, false],
+] as const)("offers Undo in the toast of a %s with %j: %s", async (operation, counts, hasUndo) => {
+  const page = await OperatorPage.create(({ pathname, body }) => {
+    if (pathname !== `/api/jobs/${operation}`) return undefined;
+    const parameters = body as { dry_run_id?: string };
+    const report = { counts, differences: [], truncated: false, summary: "Wrote it.", undo_before: "0x9" };
+    const fields = { id: `job-${parameters.dry_run_id}`, message: "Wrote it. And more.", total: 0, ended_at: 1 };
+    return { job: createJob({ ...fields, kind: `subtree.${operation}`, parameters, report }) };
+  });
+  await page.open(new ReviewDialog(operation, { path: "/a", to: "/x/b" }));
+  page.find('[type="submit"]').click();
+  await waitFor(() => expect(page.services.toasts.items).toMatchObject([{ title: "Wrote it.", text: "" }]));
+  expect(Boolean(page.services.toasts.items[0]!.undo)).toBe(hasUndo);
+});

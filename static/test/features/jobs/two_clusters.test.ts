@@ -39,7 +39,7 @@ it("proposes the same path, and opens the values of a row without offering a wri
   await diff(page);
   expect(page.lastWrite?.body).toEqual({ left: "/app", right: "/app", cluster: "stage" });
   await page.click("x");
-  await waitFor(() => expect(page.texts(".value-diff-sides p")).toEqual(["/app/x on Production", "/app/x on Staging"]));
+  await waitFor(() => expect(page.texts(".value-diff-sides p")).toEqual(["/app/x on Staging", "/app/x on Production"]));
   expect(page.server.requests.at(-1)?.query.toString()).toBe("row=1&cluster=stage");
   expect(page.texts(".value-diff button")).toEqual([]);
 });

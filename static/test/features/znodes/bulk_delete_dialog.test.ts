@@ -37,6 +37,30 @@ describe("deleting several znodes without children", () => {
     expect(page.services.znodeSelection.size).toBe(0);
   });
 
+  it.each([
+    [["/app/a", "/app/b"], true],
+    [["/app/a", "/other/b"], false],
+    [["/a", "/b"], false],
+  ])("offers Undo for %j only under one parent other than the root", async (paths, hasUndo) => {
+    const page = await openBulkDelete(
+      paths.map((path) => selected(path)),
+      reportThreeByteLeaves,
+      ({ method }) => (method === "DELETE" ? { ...OK, zxid: "0x7" } : undefined),
+    );
+    await page.click("Delete 2 znodes");
+    await page.settle();
+    expect(page.services.toasts.items.map(({ undo }) => Boolean(undo))).toEqual([hasUndo]);
+  });
+
+  it("shows a warning about unrecorded ACLs once", async () => {
+    const page = await openBulkDelete([selected("/a"), selected("/b")], reportThreeByteLeaves, ({ method }) =>
+      method === "DELETE" ? { ...OK, history_warning: "Not recorded." } : undefined,
+    );
+    await page.click("Delete 2 znodes");
+    await page.settle();
+    expect(page.texts(".note")).toEqual(["Not recorded."]);
+  });
+
   it("ignores a znode that was selected after the menu opened", async () => {
     const page = await mountAsOperator(reportThreeByteLeaves);
     const { znodeActions, znodeSelection } = page.services;

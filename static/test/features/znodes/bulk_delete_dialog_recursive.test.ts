@@ -58,7 +58,7 @@ describe("deleting several znodes, some with children", () => {
       ["POST", "", { path: "/b", confirm: "/b", include_changes: false, dry_run_id: "dry-run:/b" }],
       ["DELETE", "/c", undefined],
     ]);
-    expect(page.text()).toContain("3 of 3 done.");
+    expect(page.text()).toContain("Deleted 456 znodes.");
   });
 
   it("omits the rule for znodes without children if all selected znodes have children", async () => {

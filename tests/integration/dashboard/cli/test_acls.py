@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import json
+import re
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -17,6 +18,7 @@ from dashboard.cli.api import find_connection
 from tests.support.cli import Client, Command, manage
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble
 from tests.support.polling import wait_for
+from tests.support.recorded_acls import read_subtree
 from tests.support.timeouts import TIMEOUT_SECONDS
 from tests.support.zooscope import Zooscope
 
@@ -99,3 +101,36 @@ def test_own_digest_needs_the_export_permission_on_the_root(cli: Client, zk: Kaz
     diff = requests.get(url, headers={"Authorization": f"Bearer {token}"}, timeout=TIMEOUT_SECONDS).text
     assert '"bob:' in diff
     assert digest not in diff
+
+
+def test_recursive_change_records_the_acls_that_the_history_lacks(cli: Client, zk: KazooClient) -> None:
+    zk.create("/fresh")
+    transaction = zk.transaction()
+    for number in range(3_000):  # The background reads would need 15 s for these.
+        transaction.create(
+            f"/fresh/{number}", acl=[*OPEN_ACL_UNSAFE, make_acl("ip", f"10.0.0.{number % 200}", read=True)]
+        )
+    transaction.commit()
+    original = read_subtree(zk, "/fresh")
+    report = cli.json("acl set /fresh world:anyone:ra --recursive --yes")["report"]
+    assert "warnings" not in report
+    cli.text(f"restore /fresh --before {report['undo_before']} --existing overwrite --existing-acls apply --yes")
+    assert read_subtree(zk, "/fresh") == original
+
+
+def test_deletion_that_an_acl_stops_names_the_restore_that_undoes_it(cli: Client, zk: KazooClient) -> None:
+    zk.create("/half/m/child", makepath=True)
+    zk.set_acls("/half/m", [make_acl("world", "anyone", read=True, admin=True)])
+    transaction = zk.transaction()
+    for number in range(600):
+        for letter in "az":
+            transaction.create(f"/half/{letter}{number}", b"value")
+    transaction.commit()
+    original = read_subtree(zk, "/half")
+    wait_for("the values are recorded", lambda: "lacks" not in cli.run("rm -r /half --dry-run").stderr.decode())
+    output = cli.run("rm -r /half --yes").stderr.decode()
+    assert len(zk.get_children("/half")) < 1_201
+    (command,) = re.findall(r"run: \S*zooscope (restore .*)", output)
+    cli.text(f"{command} --yes")
+    assert read_subtree(zk, "/half") == original
+    zk.set_acls("/half/m", OPEN_ACL_UNSAFE)

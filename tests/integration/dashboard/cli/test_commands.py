@@ -486,3 +486,13 @@ def test_rm_refuses_an_unreadable_znode(cli: Client, zk: KazooClient) -> None:
     zk.create("/unreadable", b"secret", [make_digest_acl("ann", "password", all=True)])
     assert "Zooscope cannot read it" in cli.run("rm /unreadable -y").stderr.decode()
     zk.delete("/unreadable")  # Fails if the command has deleted it.
+
+
+def test_saved_import_keeps_each_exclusion(cli: Client, zk: KazooClient, tmp_path: Path) -> None:
+    for name in "abc":
+        zk.create(f"/choice/source/{name}", makepath=True)
+    file = tmp_path / "export.ndjson"
+    cli.text(f"cp /choice/source file:{file}")
+    dry_run = cli.json(f"cp file:{file} /choice/target --exclude /choice/target/a --exclude /choice/target/c --dry-run")
+    cli.text(f"jobs apply {dry_run['id']} --file {file} --yes")
+    assert zk.get_children("/choice/target") == ["b"]

@@ -285,3 +285,21 @@ async def test_values_of_a_cluster_are_withheld_once_it_is_out_of_reach(
 
     monkeypatch.setattr(permissions, "get_visible_clusters", list_visible)
     assert problem(await operator.browser.get(f"/api/jobs/{job['id']}/values?row=0")) == "bad-request"
+
+
+async def test_exclusions_of_a_private_destination_stay_out_of_the_audit_log_of_the_source(
+    operator: SignedInUser,
+) -> None:
+    await Grant.objects.acreate(
+        user=await User.objects.aget(username="operator"), permission="cluster.view", prefix="/", cluster="secret"
+    )
+    job = await apply_job(
+        operator, "/api/jobs/copy", {"path": "/a", "to": "/vault", "cluster": "secret", "exclude": ["/vault/d"]}
+    )
+    assert nonzero_counts(job["report"]) == {"create": 3, "skip": 1}
+    logs = {
+        entry.cluster: str([entry.parameters, entry.response])
+        async for entry in AuditEntry.objects.filter(action="subtree.copy").order_by("id")
+    }
+    assert "vault" not in logs[DEFAULT_CLUSTER]
+    assert "/vault/d" in logs["secret"]

@@ -44,6 +44,7 @@ from zkbridge.common.clusters import Cluster
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.calls import JOB_PERMISSIONS
 from zkbridge.protocol.editing import AclEntry, Operation
+from zkbridge.protocol.status import ACLS_NOT_RECORDED_NOTE
 
 SMALL_TREE = ("/a/b/c", "/a/b/d", "/a/e", "/a/f/g/h", "/other")
 STAT = dict.fromkeys(("czxid", "mzxid", "pzxid", "owner"), "0x1") | dict.fromkeys(
@@ -209,12 +210,16 @@ async def test_job_is_canceled_between_batches(
 
     monkeypatch.setattr(runner, "should_stop", resume_once_noticed)
     hub.respond = pause_before_second_batch  # type: ignore[method-assign]
+    hub.is_recording = False
     job_id = (await start_approved(operator, "/api/jobs/delete", DELETE)).json()["job"]["id"]
     await reached.wait()
     response = await operator.post(f"/api/jobs/{job_id}/cancel")
     assert response.json()["job"]["canceling"] is True
     job = await wait_for_job(operator, job_id)
     assert (job["state"], job["done"], job["total"]) == ("canceled", 4, 8)
+    assert job["report"]["warnings"] == [ACLS_NOT_RECORDED_NOTE]
+    assert ACLS_NOT_RECORDED_NOTE in job["message"]
+    assert job["report"]["undo_before"] in job["message"]
     assert (job["done"], len(hub.list_subtree("/a"))) == (4, 4)
     [entry] = await audit_entries()
     assert (entry.result, entry.code) == ("failed", "canceled")
@@ -234,7 +239,11 @@ async def test_job_state_is_unknown_if_the_reply_to_a_batch_is_lost(operator: Si
 async def test_denied_operation_fails_job_and_reports_progress(operator: SignedInUser, hub: FakeTree) -> None:
     hub.is_denied = lambda op: op.path == "/a/b/d"
     job = await apply_job(operator, "/api/jobs/delete", DELETE)
-    assert (job["state"], job["problem"]["code"], job["message"]) == ("failed", "acl-denied", "Deleted 4 of 8 znodes.")
+    assert (job["state"], job["problem"]["code"], job["message"]) == (
+        "failed",
+        "acl-denied",
+        "Deleted 4 of 8 znodes. To undo this, restore /a to before 0xb.",
+    )
 
 
 @pytest.mark.parametrize(
@@ -503,11 +512,20 @@ async def test_import_does_not_reveal_password_digests(
         url = f"/api/jobs/import?path=/a/e&existing={existing}&existing_acls=apply"
         dry_run = await wait_for_job(viewer, (await upload(viewer, f"{url}&dry_run=true", text)).json()["job"]["id"])
         for job in (dry_run, await apply_job(viewer, url, text)):
-            results.append((job["state"], job["message"], job.get("problem"), job.get("report", {}) | {"zxid": ""}))
+            results.append(
+                (
+                    job["state"],
+                    job["message"],
+                    job.get("problem"),
+                    job.get("report", {}) | {"zxid": "", "undo_before": ""},
+                )
+            )
         assert hub.nodes["/a/e"].acl == [guess if existing == "overwrite" else correct_entry]
         hub.nodes["/a/e"].acl = [correct_entry]
         job = await apply_job(viewer, "/api/jobs/copy", {"path": "/guess", "to": "/a/e", "existing": existing})
-        results.append((job["state"], job["message"], job.get("problem"), job.get("report", {}) | {"zxid": ""}))
+        results.append(
+            (job["state"], job["message"], job.get("problem"), job.get("report", {}) | {"zxid": "", "undo_before": ""})
+        )
     assert results[:3] == results[3:]
 
 
@@ -669,3 +687,16 @@ async def test_each_endpoint_has_its_own_kind_and_each_write_a_permission(operat
     assert {url.replace("/api/jobs/", "subtree.") for url in urls} == set(get_args(JobKind))
     assert {*PERMISSIONS_BY_KIND, *DIFF_KINDS} == set(get_args(JobKind))
     assert set(PERMISSIONS_BY_KIND.values()) == set(JOB_PERMISSIONS)
+
+
+@pytest.mark.parametrize(("kind", "path"), [("copy", "/a/b"), ("move", "/copy/b")])
+async def test_exclusion_must_be_at_the_destination_and_a_move_has_none(
+    operator: SignedInUser, kind: str, path: str
+) -> None:
+    response = await operator.post(f"/api/jobs/{kind}", COPY | {"exclude": [path], "dry_run": True})
+    assert problem(response) == ("bad-path" if kind == "copy" else "bad-request")
+
+
+async def test_dry_run_does_not_approve_a_copy_with_other_exclusions(operator: SignedInUser) -> None:
+    request = await approve(operator, "/api/jobs/copy", COPY | {"exclude": ["/copy/b"]})
+    assert problem(await operator.post("/api/jobs/copy", request | {"exclude": []})) == "bad-request"

@@ -328,6 +328,13 @@ async def test_lost_reply_is_audited_as_unknown_and_not_retried(
     assert [called for called, _, _ in hub.calls if called != "history.acls"] == [method]
 
 
+@pytest.mark.parametrize("method", ["znode.delete", "znode.acl"])
+async def test_write_warns_if_the_old_acl_was_not_recorded(operator: SignedInUser, hub: FakeHub, method: str) -> None:
+    hub.outcomes = {method: {"path": "/a"}, "history.acls": {"is_complete": True, "pending": ["/a"]}}
+    assert (await operator.send(*REQUESTS[method])).json()["history_warning"]
+    assert [called for called, _, _ in hub.calls] == ["history.acls", method]
+
+
 # Reading
 
 

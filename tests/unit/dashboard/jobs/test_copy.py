@@ -295,3 +295,26 @@ async def test_acl_that_denies_a_write_is_replaced_first(changed_paths: tuple[st
     outcome = await make_copy(tree, existing="overwrite", existing_acls="apply").run()
     assert nonzero_counts(outcome.report) == {"create": 1, "overwrite": 3, "same": 4}
     assert tree.contents("/copy") == tree.contents("/a")
+
+
+@pytest.mark.parametrize("include_changes", [False, True])
+async def test_excluded_znode_is_neither_written_nor_deleted(include_changes: bool) -> None:
+    tree = FakeTree(*SMALL_TREE, "/copy/b", "/copy/old/kept", "/copy/gone")
+    for path in ("/a/b", "/a/e"):
+        tree.set(path, b"new")
+    excluded = ["/copy/b", "/copy/f", "/copy/old/kept"]
+    job = make_copy(tree, existing="overwrite", delete_extra=True, excluded=excluded, include_changes=include_changes)
+    rows = {row["path"]: row["status"] for row in (await job.plan()).report["differences"]}
+    assert [rows[path] for path in ("b", "f", "f/g/h", "old", "old/kept")] == ["skip", "skip", "skip", "extra", "extra"]
+    tree.set("/copy/b", b"written after the dry run")
+    await job.run()
+    assert tree.list_subtree("/copy") == [
+        f"/copy{path}" for path in ("", "/b", "/b/c", "/b/d", "/e", "/old", "/old/kept")
+    ]
+    assert tree.nodes["/copy/b"].data == b"written after the dry run"
+
+
+async def test_excluding_an_unreadable_source_znode_does_not_allow_deleting_extra_znodes() -> None:
+    tree = FakeTree(*SMALL_TREE, "/copy/e/child")
+    tree.nodes["/a/e"].unreadable = True
+    assert await failure_code(make_copy(tree, delete_extra=True, excluded=["/copy/e"]).plan()) == "invalid-state"

@@ -10,6 +10,7 @@ from types import SimpleNamespace
 import pytest
 
 from dashboard.jobs import operation
+from dashboard.jobs.acls import AclChange
 from dashboard.jobs.context import JobCanceledError, ResultLostError
 from dashboard.jobs.delete import Deletion
 from dashboard.jobs.filtered_delete import DeleteFilter, FilteredDeletion
@@ -17,7 +18,7 @@ from dashboard.jobs.move import Move
 from dashboard.jobs.transfer import TransferRules
 from tests.support.results import nonzero_counts, numbers_in
 from tests.unit.dashboard.jobs.fake_tree import FakeTree
-from tests.unit.dashboard.jobs.support import SMALL_TREE, PlannedJob, failure_code, make_context, make_copy
+from tests.unit.dashboard.jobs.support import READ_ONLY, SMALL_TREE, PlannedJob, failure_code, make_context, make_copy
 from zkbridge.protocol.history import RecordAcls, RecordedAcls
 from zkbridge.protocol.status import ACLS_NOT_RECORDED_NOTE
 
@@ -90,6 +91,31 @@ async def test_nothing_is_changed_if_acls_stop_arriving_unless_recording_is_skip
     assert (await job.run()).state == "done"
     assert history.progress == []
     assert "/a/b" not in tree.nodes
+
+
+@pytest.mark.parametrize(
+    "create",
+    [
+        lambda tree: PlannedJob(tree, AclChange, "/other", READ_ONLY, "replace"),
+        lambda tree: make_copy(tree, "/other", source="/a/e", existing="overwrite"),
+        lambda tree: PlannedJob(tree, Move, "/a/e", "/other", TransferRules("overwrite")),
+    ],
+    ids=["acl", "copy", "move"],
+)
+async def test_acl_is_recorded_before_it_is_replaced_unless_recording_is_skipped(
+    monkeypatch: pytest.MonkeyPatch, create: Callable[[FakeTree], PlannedJob]
+) -> None:
+    tree = FakeTree(*SMALL_TREE)
+    tree.nodes["/a/e"].acl = READ_ONLY
+    SlowHistory(job := create(tree), monkeypatch, lambda: 0)
+    assert (await job.plan()).report["acl_change_count"] == 1
+    assert await failure_code(job.run()) == "not-recorded"
+    assert tree.batches == []
+
+    SlowHistory(job := create(tree), monkeypatch, lambda: 0)
+    job.context.skips_acl_recording = True
+    await job.run()
+    assert tree.nodes["/other"].acl == READ_ONLY
 
 
 async def test_wait_for_acls_can_be_canceled(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -25,8 +25,8 @@ async def test_diff_reports_each_kind_of_difference() -> None:
     context = make_context(tree)
 
     async def compare(left: str, right: str) -> Outcome:
-        sides = (LiveSource(context.client, path) for path in (left, right))
-        return await SubtreeDiff(context, sides[0], sides[1], ("here", "there")).run()
+        left, right = (LiveSource(context.client, path) for path in (left, right))
+        return await SubtreeDiff(context, left, right, ("here", "there")).run()
 
     assert nonzero_counts((await compare("/a", "/copy")).report) == {"same": 8}
     tree.set("/copy/e", b"1")
@@ -54,8 +54,8 @@ async def test_diff_does_not_report_unlistable_znodes_as_missing() -> None:
     tree.nodes["/copy/b"].unreadable = True
     tree.nodes["/copy/b"].unlisted = 1
     context = make_context(tree)
-    sides = (LiveSource(context.client, path) for path in ("/a", "/copy"))
-    outcome = await SubtreeDiff(context, sides[0], sides[1], ("here", "there")).run()
+    left, right = (LiveSource(context.client, path) for path in ("/a", "/copy"))
+    outcome = await SubtreeDiff(context, left, right, ("here", "there")).run()
     assert outcome.report["differences"] == [
         {"path": "b", "status": "unreadable", "differs": ["unreadable"]},
         {"path": "b/c/x", "status": "only-right"},
@@ -127,6 +127,6 @@ async def test_copy_and_diff_are_incomplete_if_children_cannot_be_listed() -> No
     assert "incomplete" not in (await make_copy(tree).run()).report
     tree.nodes["/a/b"].unlisted = 1
     context = make_context(tree)
-    sides = (LiveSource(context.client, path) for path in ("/a", "/copy"))
-    assert (await SubtreeDiff(context, sides[0], sides[1], ("here", "there")).run()).report["incomplete"]
+    left, right = (LiveSource(context.client, path) for path in ("/a", "/copy"))
+    assert (await SubtreeDiff(context, left, right, ("here", "there")).run()).report["incomplete"]
     assert (await make_copy(tree).run()).report["incomplete"]

@@ -211,3 +211,9 @@ async def test_file_in_an_unknown_format_is_rejected_with_the_known_ones(content
     with pytest.raises(JobFailedError) as error:
         await make_import(FakeTree(), content, "/a").plan()
     assert all(name in error.value.info.hint for name in ("Zooscope", "zkui", "ZooNavigator"))
+
+
+@pytest.mark.parametrize(("value", "count"), [(b"plain", 0), (rb'{"a":"x\ny"}', 1), (b"b=c", 1), (rb"a=1\nb=2", 2)])
+async def test_ambiguous_zkui_line_gets_a_warning(value: bytes, count: int) -> None:
+    report = (await make_import(FakeTree(), b"/app=a=%s\n" % value, "/").plan()).report
+    assert ["/app/a" in warning for warning in report.get("warnings", ())] == [True] * count
