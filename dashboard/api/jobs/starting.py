@@ -673,7 +673,8 @@ async def _start_job(
     if destination is not None:
         destination_parameters = {**job.parameters, "from": _format_cluster(clusters.get_cluster(request))}
         if clusters.get_cluster(request).private:
-            del destination_parameters["path"]
+            # An excluded path can be that of a znode that only the source has.
+            del destination_parameters["path"], destination_parameters["exclude"]
         job.target_audit_entry = actions.build_audit_entry(
             request, kind, destination.path, destination_parameters, destination.cluster.name
         )

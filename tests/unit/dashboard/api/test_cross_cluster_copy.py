@@ -165,10 +165,10 @@ async def test_paths_of_a_private_cluster_stay_out_of_the_other_audit_log(
     user = await User.objects.aget(username="operator")
     await Grant.objects.acreate(user=user, permission="cluster.view", prefix="/", cluster="secret")
     hub.add("/hushed/hushed-child")
-    request = {"path": "/a", "to": "/hushed", "cluster": "secret"}
+    request = {"path": "/a", "to": "/hushed", "cluster": "secret", "exclude": ["/hushed/d"]}
     if private_side == "source":
         operator.browser.cluster = PRIVATE
-        request = {"path": "/hushed", "to": "/a", "cluster": "there"}
+        request = {"path": "/hushed", "to": "/a", "cluster": "there", "exclude": ["/a/hushed-child"]}
     assert (await apply_job(operator, "/api/jobs/copy", request))["state"] == "done"
     entries = [entry async for entry in AuditEntry.objects.values()]
     assert len(entries) == 4
@@ -285,21 +285,3 @@ async def test_values_of_a_cluster_are_withheld_once_it_is_out_of_reach(
 
     monkeypatch.setattr(permissions, "get_visible_clusters", list_visible)
     assert problem(await operator.browser.get(f"/api/jobs/{job['id']}/values?row=0")) == "bad-request"
-
-
-async def test_exclusions_of_a_private_destination_stay_out_of_the_audit_log_of_the_source(
-    operator: SignedInUser,
-) -> None:
-    await Grant.objects.acreate(
-        user=await User.objects.aget(username="operator"), permission="cluster.view", prefix="/", cluster="secret"
-    )
-    job = await apply_job(
-        operator, "/api/jobs/copy", {"path": "/a", "to": "/vault", "cluster": "secret", "exclude": ["/vault/d"]}
-    )
-    assert nonzero_counts(job["report"]) == {"create": 3, "skip": 1}
-    logs = {
-        entry.cluster: str([entry.parameters, entry.response])
-        async for entry in AuditEntry.objects.filter(action="subtree.copy").order_by("id")
-    }
-    assert "vault" not in logs[DEFAULT_CLUSTER]
-    assert "/vault/d" in logs["secret"]
