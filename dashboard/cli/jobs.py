@@ -445,7 +445,7 @@ exclude_option = click.option(
     "--exclude",
     metavar="PATH",
     multiple=True,
-    help="Leave this znode at the destination as it is. A final * matches any rest of a path. Can be repeated.",
+    help="Leave this znode at the destination as it is. Add PATH/* to cover its descendants too. Can be repeated.",
 )
 
 

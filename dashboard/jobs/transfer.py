@@ -422,6 +422,8 @@ class Transfer(SubtreeOperation):
         # The remaining attributes are used only by the dry run.
         self._acls = AclReview()
         self._differing_count = 0
+        self._unused_exclusions = set(excluded)
+        self._unused_prefixes = self._excluded_prefixes
         self._largest_op: tuple[int, Operation | None] = (0, None)
         self._added_bytes = 0
         self._source_count = 0
@@ -453,6 +455,8 @@ class Transfer(SubtreeOperation):
         with open_spool() as spool:
             async for source, target in self._iterate_pairs():
                 self._on_checked(1)
+                if self._unused_exclusions and (item := source or target):
+                    self._note_used_exclusions(join_path(self._root, item.path))
                 if source is not None:
                     decision = planner.decide(source, target)
                     is_created = decision.action in ("create", "no-acl", "exposed") and target is None
@@ -477,6 +481,8 @@ class Transfer(SubtreeOperation):
         if self._stale_since is not None and (self._report.counts["different"] or self._report.counts["overwrite"]):
             self._warnings.messages.append(RECOVERY_WARNING)
         self._warnings.messages += self._source.warnings
+        if unused := self._unused_exclusions:  # After a typo, the znode that was meant is written or deleted.
+            self._warnings.messages.append(shorten(f"No znode matches these exclusions: {', '.join(sorted(unused))}."))
         self._warnings.messages += await self._acls.list_warnings(self._context.client)
         self._warnings.messages += await list_growth_warnings(self._context.client, self._added_bytes)
         fields = self._report.fields
@@ -791,6 +797,12 @@ class Transfer(SubtreeOperation):
     def _is_excluded(self, relative_path: str) -> bool:
         path = join_path(self._root, relative_path)
         return path in self._excluded or path.startswith(self._excluded_prefixes)
+
+    def _note_used_exclusions(self, path: str) -> None:
+        self._unused_exclusions.discard(path)
+        if path.startswith(self._unused_prefixes):
+            self._unused_exclusions -= {f"{prefix}*" for prefix in self._unused_prefixes if path.startswith(prefix)}
+            self._unused_prefixes = tuple(prefix for prefix in self._unused_prefixes if not path.startswith(prefix))
 
     async def _iterate_pairs(self) -> AsyncIterator[tuple[ZnodeItem | None, ZnodeItem | None]]:
         """Like `_read_pairs`, but apply the user's choices to the source."""

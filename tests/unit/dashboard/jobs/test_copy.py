@@ -318,3 +318,9 @@ async def test_excluding_an_unreadable_source_znode_does_not_allow_deleting_extr
     tree = FakeTree(*SMALL_TREE, "/copy/e/child")
     tree.nodes["/a/e"].unreadable = True
     assert await failure_code(make_copy(tree, delete_extra=True, excluded=["/copy/e"]).plan()) == "invalid-state"
+
+
+async def test_dry_run_names_the_exclusions_that_match_nothing() -> None:
+    job = make_copy(FakeTree(*SMALL_TREE), excluded=["/copy/e", "/copy/f/*", "/copy/typo", "/copy/*/c"])
+    (warning,) = (await job.plan()).report["warnings"]
+    assert warning.endswith(": /copy/*/c, /copy/typo.")
