@@ -23,7 +23,7 @@ _ACL_CHOICES = {
 }
 
 
-@options.command("zooscope accept --export lost.ndjson", lists=True)
+@options.command("zooscope accept --export lost.ndjson", lists=True, records_acls=True)
 @click.argument("znode", type=options.Location(), metavar="[PATH]", default="/")
 @click.option(
     "--export",
