@@ -188,7 +188,6 @@ class Restore(Transfer):
     _source: HistorySource
     _missing_parent_hint = "Restore or create the parent first."
     _checks_all_counters = False
-    _shows_write_times = True
 
     def __init__(
         self,
@@ -389,6 +388,10 @@ class Restore(Transfer):
         # Do not compare the pzxid, so that a new child, such as a lock's or a queue's, is not a conflict.
         revision = step.revision and replace(step.revision, pzxid=None)
         return replace(step, revision=revision, allows_new_data=decision.action == "same")
+
+    @override
+    def _get_shown_write_time(self, target: ZnodeItem | None) -> int:
+        return target.mtime_ms if target else 0
 
     @override
     def _list_dependencies(self, decision: Decision) -> list[object]:

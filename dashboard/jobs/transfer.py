@@ -388,8 +388,6 @@ class Transfer(SubtreeOperation):
     _missing_parent_hint = 'Create it first, or send "parents": true.'
     # A copy can be meant to replace its source, so it also warns about a sequence counter that was already too low.
     _checks_all_counters = True
-    # Whether a row says when the znode at the destination was last written.
-    _shows_write_times = False
 
     def __init__(
         self,
@@ -566,10 +564,14 @@ class Transfer(SubtreeOperation):
             decision.differs,
             is_frequent=znode.is_frequent,
             mtimes=mtimes,
-            mtime_ms=target.mtime_ms if target and self._shows_write_times else 0,
+            mtime_ms=self._get_shown_write_time(target),
             revisions=[target.revision if target else None, znode.revision],
             acl=[] if status == "no-acl" or is_unknown_acl(acl) else acl,
         )
+
+    def _get_shown_write_time(self, target: ZnodeItem | None) -> int:
+        """Return the `Difference.mtime` of a row, in Unix ms, or 0 for none."""
+        return 0
 
     def _name_znodes(self, status: str) -> str:
         """Return the first paths that the report lists with ``status``, as ": /a, /b, …"."""

@@ -82,14 +82,15 @@ async def get_values(
         other_client = (await get_remote_subtree(request, name, "/")).connect()
     if job.kind == "subtree.diff-history":
         path = join_path(job.path, difference.path)
-        since, until = cast(tuple[float, float], (parameters.since, parameters.to))
-        return await row_values.read_history_diff_values(client, path, since, until)
+        assert parameters.since is not None
+        assert parameters.until is not None
+        return await row_values.read_history_diff_values(client, path, parameters.since, parameters.until)
     if job.kind in DIFF_KINDS:
         client.allows_stale = not parameters.cluster  # The diff itself may have compared the last known state.
-        right = Side(other_client, str(parameters.right)) if job.kind == "subtree.diff" else None
+        right = Side(other_client, parameters.right) if parameters.right else None
         return await row_values.read_diff_values(difference, Side(client, job.path), right)
-    source = None if job.kind in ("subtree.import", "subtree.upload") else Side(client, str(parameters.path))
-    target = Side(other_client, str(parameters.to or job.path))
+    source = None if job.kind in ("subtree.import", "subtree.upload") else Side(client, parameters.path or job.path)
+    target = Side(other_client, parameters.to or job.path)
     return await row_values.read_plan_values(report, difference, target, source)
 
 

@@ -46,9 +46,10 @@ class Parameters(Message, frozen=True, forbid_unknown_fields=True):
     list_all: bool | None = None
     skip_acl_recording: bool | None = None
     include_changes: bool | None = None
-    # The destination of a transfer, or the end of a diff's time range.
-    to: str | float | None = None
-    since: float | None = msgspec.field(name="from", default=None)
+    to: str | None = None
+    # The time range of a diff with the past, as Unix time in ms.
+    since: float | None = None
+    until: float | None = None
     left: str | None = None
     right: str | None = None
     # The other cluster of a copy or a diff. A private cluster is not named, and only `cluster_id` tells it apart.

@@ -421,7 +421,7 @@ async def diff_file(request: ApiRequest, path: ZnodePath, list_all: bool = False
 async def diff_history(request: ApiRequest, body: HistoryDiffRequest) -> JobResponse:
     """To download the diff as a file that also includes the znode data, use `GET /api/history/diff`."""
     _validate_diff_path(body.path)
-    parameters = Parameters(left=body.path, since=body.since, to=body.until)
+    parameters = Parameters(left=body.path, since=body.since, until=body.until)
     status = await actions.read_topic(request, "status", Status)
     await check_not_set_aside(request, body.since)
 

@@ -54,19 +54,19 @@ export class DiffReview extends JobDialog {
     </div>`;
   }
 
-  protected override renderHeading({ kind, path, parameters: { from, to, right } }: Job): TemplateResult {
+  protected override renderHeading({ kind, path, parameters: { since, until, right } }: Job): TemplateResult {
     const [ownTitle, otherTitle] = getClusterTitles(this.view, this.otherCluster);
-    const formatTime = (timeMs: unknown) => formatExactTime(Number(timeMs), Date.now());
+    const formatTime = (timeMs?: number | null) => formatExactTime(timeMs!, Date.now());
     let subject = html`With ${renderZnodePath(right ?? "")}${otherTitle && ` on ${otherTitle}`}`;
     if (kind === "subtree.diff-file") subject = html`With an export file`;
-    if (kind === "subtree.diff-history") subject = html`From ${formatTime(from)} to ${formatTime(to)}`;
+    if (kind === "subtree.diff-history") subject = html`From ${formatTime(since)} to ${formatTime(until)}`;
     return html`${pathHeading("Diff", path, ownTitle && ` on ${ownTitle}`)}
       <p class="dialog-subject">${subject}</p>`;
   }
 
   private renderHistoryButtons({ path, parameters }: Job): TemplateResult[] {
     const { navigation, permissions } = this.services;
-    const range = { from: Number(parameters.from), to: Number(parameters.to) };
+    const range = { from: parameters.since!, to: parameters.until! };
     const download = () => location.assign(clusterUrl(withQuery("/api/history/diff", { path, ...range })));
     const showHistory = (): void => {
       this.close();

@@ -47,7 +47,7 @@ export function isDryRun(job: Job): boolean {
 
 /** A rename is a move within the same parent. */
 export function isRename({ kind, path, parameters: { to } }: Job): boolean {
-  return kind === "subtree.move" && typeof to === "string" && parentOf(to) === parentOf(path);
+  return kind === "subtree.move" && Boolean(to) && parentOf(to!) === parentOf(path);
 }
 
 export function isDiff({ kind }: Job): boolean {
@@ -101,7 +101,7 @@ export function isUneventful(job: Job): boolean {
 /** Returns the root of the subtree that a completed transfer has written, or null. */
 export function writtenRoot(job: Job): string | null {
   if (job.state !== "done" || isDryRun(job) || !isTransfer(job)) return null;
-  return String(job.parameters.to ?? job.path);
+  return job.parameters.to ?? job.path;
 }
 
 /** Returns the absolute path of a difference. */
@@ -109,7 +109,7 @@ export function resolveDifferencePath(job: Job, { path, status, source }: Differ
   const { to: destinationRoot, right: rightRoot } = job.parameters;
   if (status === "only-right" && job.kind === "subtree.diff") return resolvePath(rightRoot!, path);
   // A job without a destination works on the subtree at `job.path`.
-  if (typeof destinationRoot !== "string") return resolvePath(job.path, path);
+  if (!destinationRoot) return resolvePath(job.path, path);
   // The paths in the report of a copy or move are under the destination. The exceptions are the znodes that a move
   // deletes at the source, or leaves there.
   const isAtSource = source || (job.kind === "subtree.move" && status === "skip");

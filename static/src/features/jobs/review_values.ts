@@ -101,11 +101,11 @@ export class ReviewValues extends AppComponent {
   }
 
   private renderDiffCaptions(...sides: Side[]): TemplateResult[] {
-    const { from, to } = this.job.parameters;
+    const { since, until } = this.job.parameters;
     const suffixes = this.clusterSuffixes.toReversed();
     return sides.map(({ source, path, exists }, index) => {
       const place =
-        source === "history" ? ` at ${formatPointInTime(Number([from, to][index]), Date.now())}` : suffixes[index];
+        source === "history" ? ` at ${formatPointInTime([since, until][index]!, Date.now())}` : suffixes[index];
       return html`${source === "file" ? "The export file" : renderZnodePath(path)}<b>${place}</b>${exists ? "" : ": absent"}`;
     });
   }

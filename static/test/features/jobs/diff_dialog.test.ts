@@ -60,7 +60,7 @@ it("reads the other value from the export file", async () => {
 
 it("offers to revert an existing znode and to restore a deleted one", async () => {
   const past = { ...SIDE, source: "history" };
-  const fields: Partial<Job> = { kind: "subtree.diff-history", parameters: { left: "/a", from: 1, to: 2 } };
+  const fields: Partial<Job> = { kind: "subtree.diff-history", parameters: { left: "/a", since: 1, until: 2 } };
   const reverted: string[] = [];
   const page = await openDiff(fields, { x: "changed", y: "deleted" }, { old: past, new: past }, (each) => {
     for (const path of ["/a", "/a/x"]) each.fakeTree.add(path);
