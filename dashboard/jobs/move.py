@@ -26,6 +26,8 @@ MAX_ATOMIC_ZNODES = 400
 class Move(Transfer):
     """A job that moves the subtree at ``path`` to ``destination``."""
 
+    _max_atomic_znodes = MAX_ATOMIC_ZNODES
+
     def __init__(
         self, context: JobContext, path: str, destination: str, rules: TransferRules, topmost_parent: str | None = None
     ) -> None:

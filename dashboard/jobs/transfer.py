@@ -16,7 +16,15 @@ from msgspec.structs import replace
 
 from dashboard.core.acl import mask_digest
 from dashboard.core.ages import format_age
-from dashboard.jobs.applier import Change, Side, Write, estimate_size, find_change
+from dashboard.jobs.applier import (
+    MAX_BATCH_BYTES,
+    MAX_BATCH_OPERATIONS,
+    Change,
+    Side,
+    Write,
+    estimate_size,
+    find_change,
+)
 from dashboard.jobs.candidates import Candidate, SkipReason, format_skipped, open_spool
 from dashboard.jobs.context import (
     JobContext,
@@ -388,6 +396,7 @@ class Transfer(SubtreeOperation):
     _missing_parent_hint = 'Create it first, or send "parents": true.'
     # A copy can be meant to replace its source, so it also warns about a sequence counter that was already too low.
     _checks_all_counters = True
+    _max_atomic_znodes = MAX_BATCH_OPERATIONS
 
     def __init__(
         self,
@@ -424,6 +433,7 @@ class Transfer(SubtreeOperation):
         self._unused_prefixes = self._excluded_prefixes
         self._largest_op: tuple[int, Operation | None] = (0, None)
         self._added_bytes = 0
+        self._request_bytes = 0
         self._source_count = 0
         self._source_root: ZnodeItem | None = None
         # The first decision for each action. Error messages cite it as an example.
@@ -536,7 +546,8 @@ class Transfer(SubtreeOperation):
         step = self._build_step(decision)
         for write in self._build_writes(step, decision):
             self._warnings.add(write.op.path)
-            if (size_bytes := estimate_size(write.op)) > self._largest_op[0]:
+            self._request_bytes += (size_bytes := estimate_size(write.op))
+            if size_bytes > self._largest_op[0]:
                 self._largest_op = (size_bytes, write.op)
         await self._writes.add(step)
         # With `include_changes`, an ACL that is identical now may differ by the time the job runs.
@@ -992,6 +1003,9 @@ class Transfer(SubtreeOperation):
             remarks += ", even over identical znodes." if self._rules.existing == "overwrite" else "."
         if parent_operations:
             remarks += f" Missing parents would also be created: {', '.join(op.path for op in parent_operations)}."
+        write_count = self._report.counts["create"] + self._report.counts["overwrite"]
+        if write_count > self._max_atomic_znodes or self._request_bytes > MAX_BATCH_BYTES:
+            remarks += " This takes several batches. If the job stops early, run it again to resume."
         return remarks
 
     def _format_notes(self) -> str:

@@ -22,15 +22,6 @@ const VERBS: Record<TransferOperation, string> = { copy: "Copy", move: "Rename o
 /** The value of `DestinationField.cluster` for the cluster that the page shows. */
 const CURRENT_CLUSTER = "";
 
-/** A larger job takes several batches. These limits match those in dashboard/jobs/applier.py and move.py. */
-const MAX_BATCH_ZNODES: Record<TransferOperation, number> = { copy: 500, move: 400 };
-const MAX_BATCH_BYTES = 800_000;
-
-const BATCH_NOTES: Record<TransferOperation, string> = {
-  copy: "Copies in batches. If the job stops early, run it again to resume.",
-  move: "This subtree is too large to move atomically. It is copied in batches and then deleted.",
-};
-
 export function toClusterChoice({ name, title, label, isCurrent }: ClusterSummary): { value: string; label: string } {
   if (isCurrent) return { value: CURRENT_CLUSTER, label: `${escapeInvisible(title)} (this cluster)` };
   const suffix = label && `, ${label}`;
@@ -119,14 +110,9 @@ export class TransferDialog extends Dialog {
 
   protected override render(): TemplateResult {
     const { operation, destination } = this;
-    const { znodes = 0, bytes = 0 } = this.counter.total ?? {};
-    const hasBatches = znodes > MAX_BATCH_ZNODES[operation] || bytes > MAX_BATCH_BYTES;
-    const notes = [hasBatches && BATCH_NOTES[operation], !this.isCopy && "Versions and timestamps are reset."].filter(
-      Boolean,
-    );
     const fields = html`${pathHeading(VERBS[operation], this.path)} ${this.counter.render()} ${this.hiddenAcls.render()}
     ${this.renderClusterField()} ${destination.render({ autofocus: true })}
-    ${notes.length ? note("plain", notes.join(" ")) : nothing}`;
+    ${this.isCopy ? nothing : note("plain", "Versions and timestamps are reset.")}`;
     return this.form.render(fields, { label: this.isLeafRename ? "Rename" : "Dry run" });
   }
 

@@ -324,3 +324,9 @@ async def test_dry_run_names_the_exclusions_that_match_nothing() -> None:
     job = make_copy(FakeTree(*SMALL_TREE), excluded=["/copy/e", "/copy/f/*", "/copy/typo", "/copy/*/c"])
     (warning,) = (await job.plan()).report["warnings"]
     assert warning.endswith(": /copy/*/c, /copy/typo.")
+
+
+async def test_only_a_plan_of_several_batches_mentions_them() -> None:
+    tree = FakeTree(*(f"/a/{number}" for number in range(500)), page_size=1_000)
+    assert "batches" in (await make_copy(tree).plan()).report["remarks"]
+    assert "batches" not in (await make_copy(tree, excluded=["/copy/1*"]).plan()).message
