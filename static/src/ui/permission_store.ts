@@ -35,9 +35,9 @@ export class PermissionStore extends Observable {
     this.notify();
   }
 
-  /** Returns the user's permissions on the named cluster, or on the page's own for "". */
-  async fetchFor(cluster: string): Promise<PathPermissions> {
+  /** Returns the user's permissions on the named cluster, or on the page's own for "". Undefined if that fails. */
+  async fetchFor(cluster: string): Promise<PathPermissions | undefined> {
     if (!cluster) return this.paths;
-    return (await fetchPermissions(this.api, cluster))?.paths ?? PathPermissions.NONE;
+    return (await fetchPermissions(this.api, cluster))?.paths;
   }
 }

@@ -21,7 +21,7 @@ interface Side {
   cluster: string;
   /** The cluster's title, or "" if both sides are in the same cluster. */
   title: string;
-  /** Undefined while they are loading. */
+  /** Undefined while they are unknown. */
   permissions: PathPermissions | undefined;
   /** The number of znodes that only this side has. */
   ownCount: number | undefined;
@@ -81,6 +81,8 @@ export class DiffReview extends JobDialog {
 
   /** Offers to copy each subtree over the other one, if that would change anything. */
   private renderCopyButtons(job: Job): unknown[] {
+    // A job does not name a private cluster, and the page remembers that name only until it is reloaded.
+    if (this.otherCluster && !this.view.clusters.some(({ name }) => name === this.otherCluster)) return [];
     const { counts } = job.report!;
     const [ownTitle, otherTitle] = getClusterTitles(this.view, this.otherCluster);
     const left: Side = {

@@ -67,8 +67,8 @@ export class JobDialog extends Dialog {
     super.connectedCallback();
     const { job } = this;
     const { isNew = true } = this.options;
+    if (job && isNew) this.services.jobs.undoFinders.set(job.id, this.findUndo);
     if (job?.state === "running") {
-      this.services.jobs.undoFinders.set(job.id, this.findUndo);
       this.unsubscribe = this.services.jobs.onEnd(job.id, this.handleEnd);
     } else if (job && isNew) {
       // A small job can end before the response to its request arrives. Wait until the current render is over.
@@ -161,7 +161,7 @@ export class JobDialog extends Dialog {
     this.options.onEnd?.(job);
     if (!isUneventful(job)) return;
     this.close();
-    this.services.jobs.showToast(job, this.findUndo(job));
+    this.services.jobs.showToast(job);
   };
 
   private async stop(job: Job): Promise<void> {

@@ -7,7 +7,7 @@ import { askToListAll, MANY_CHILDREN } from "../../ui/list_all_dialog";
 import { Observable } from "../../ui/observable";
 import type { PermissionStore } from "../../ui/permission_store";
 import type { ToastQueue } from "../../ui/toasts";
-import { getJobError, isClean, jobTitle, localizeTimes, writtenRoot } from "./job_summary";
+import { getJobError, isClean, isDiff, jobTitle, localizeTimes, writtenRoot } from "./job_summary";
 
 /** Before a restore starts, the web server waits up to 60 s for a search of the history. */
 const RESTORE_TIMEOUT_MS = 65_000;
@@ -40,7 +40,7 @@ export class JobService extends Observable {
   readonly uploads = new Map<string, File>();
   /** The other cluster of each job that this page has started. A job's parameters do not name a private cluster. */
   private readonly otherClusters = new Map<string, string>();
-  /** Finds the Undo action for the toast of a job that ends after its dialog has been closed. */
+  /** For each job that this page has started, finds its Undo action, even after its dialog has been closed. */
   readonly undoFinders = new Map<string, (job: Job) => (() => void) | undefined>();
   private readonly endListeners = new Map<string, (job: Job) => void>();
   /**
@@ -214,9 +214,11 @@ export class JobService extends Observable {
   }
 
   /** Reports the end of a job. Only a problem or a warning takes more than one sentence. */
-  showToast(job: Job, undo: (() => void) | undefined): void {
+  showToast(job: Job): void {
+    const undo = this.undoFinders.get(job.id)?.(job);
     const title = `${jobTitle(job)}: ${job.state}.`;
-    const summary = job.parameters.dry_run_id ? job.report?.summary : "";
+    let summary = job.parameters.dry_run_id ? job.report?.summary : "";
+    if (isDiff(job)) summary = `${jobTitle(job)}: ${job.message}`;
     const tone = job.state === "done" || job.state === "unknown" ? job.state : "problem";
     if (isClean(job)) this.toasts.add(tone, localizeTimes(summary || title), "", { undo });
     else this.toasts.add(tone, title, localizeTimes(job.message), { undo });
@@ -231,6 +233,7 @@ export class JobService extends Observable {
   private setJobs(jobs: readonly Job[]): void {
     const previouslyRunning = new Set(this.running.map((job) => job.id));
     this.all = jobs;
+    for (const id of this.undoFinders.keys()) if (!this.find(id)) this.undoFinders.delete(id);
     for (const job of jobs) {
       if (job.state !== "running" && previouslyRunning.has(job.id)) this.reportEnd(job);
     }
@@ -246,8 +249,7 @@ export class JobService extends Observable {
     if (listener && restart && job.problem?.code === MANY_CHILDREN && this.dialogs.current)
       return void this.offerRestart(job, job.problem, restart, listener);
     if (listener) listener(job);
-    else this.showToast(job, this.undoFinders.get(job.id)?.(job));
-    this.undoFinders.delete(job.id);
+    else this.showToast(job);
   }
 
   /** Asks whether to list a very large number of children. If the user agrees, a new job replaces the refused job. */

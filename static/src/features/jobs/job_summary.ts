@@ -86,9 +86,11 @@ export function hasWarning({ warnings, counter_resets: resets, incomplete, resto
 }
 
 /** Whether a job has completed without a warning, and without finding anything that its dry run did not show. */
-export function isClean({ state, report }: Job): boolean {
-  if (state !== "done" || !report || hasWarning(report)) return false;
-  return !["conflict", "refused", "rewritten"].some((status) => report.counts[status]);
+export function isClean({ kind, state, report, plan }: Job): boolean {
+  if (state !== "done" || !report || hasWarning(report) || plan?.obstacle) return false;
+  // A move leaves the znodes that it does not copy at the source.
+  const leftBehind = kind === "subtree.move" ? ["skip", "different"] : [];
+  return !["conflict", "refused", "rewritten", ...leftBehind].some((status) => report.counts[status]);
 }
 
 /** Whether a job has quickly written exactly its plan, without a warning. */

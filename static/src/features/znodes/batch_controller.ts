@@ -168,7 +168,7 @@ export class BatchController implements ReactiveController {
       toastId,
       isComplete ? "done" : "problem",
       title,
-      [this.summary, ...this.warnings].join(" "),
+      this.isClean ? "" : [this.summary, ...this.warnings].join(" "),
       { undo: this.options.getUndo?.() },
     );
   }

@@ -202,9 +202,11 @@ export class BulkDeleteDialog extends Dialog {
     const job = await this.services.jobs.waitFor(this.jobId);
     const error = getJobError(job);
     if (job.done) this.undoBefore ||= job.report?.undo_before ?? "";
+    // The message of a job that has stopped halfway names the restore that undoes it, and has any new warning.
+    if (error) return { ok: false, error, warnings: job.done && job.problem ? [job.message] : [] };
     // The user has already read the warnings of the dry run.
     const known = this.plans.get(path)?.report?.warnings ?? [];
-    return { ok: !error, error, warnings: (job.report?.warnings ?? []).filter((text) => !known.includes(text)) };
+    return { ok: true, error, warnings: (job.report?.warnings ?? []).filter((text) => !known.includes(text)) };
   }
 }
 
