@@ -131,6 +131,8 @@ const baseTheme = EditorView.theme({
     background: "color-mix(in oklab, var(--side) 30%, transparent) !important",
     borderRadius: "2px",
   },
+  // Syntax colors have too little contrast on that background.
+  ".cm-changedText, .cm-changedText *, .cm-deletedText, .cm-deletedText *": { color: "var(--color-text) !important" },
   ".cm-changeGutter": { width: "4px", paddingLeft: "0" },
   ".cm-changedLineGutter": { background: "var(--side) !important" },
   ".cm-collapsedLines": {
