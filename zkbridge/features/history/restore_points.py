@@ -159,7 +159,7 @@ class RestorePointCommands:
         periods = messages.ReadUnreadablePeriods(query.path, query.time_ms - CONTEXT_MS, query.first)
         omissions = await self._describe_unreadable(periods)
         if not past.is_recorded:
-            omissions.append("The history does not cover all of that minute, so changes may be missing.")
+            omissions.append("The history does not cover the whole minute before, so changes may be missing.")
         if past.is_truncated:
             omissions.append("More znodes changed than can be listed here. The subtree's history has them all.")
         return RestoreContext(groups, omissions)

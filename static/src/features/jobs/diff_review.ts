@@ -55,13 +55,13 @@ export class DiffReview extends JobDialog {
   }
 
   protected override renderHeading({ kind, path, parameters: { since, until, right } }: Job): TemplateResult {
-    const [ownTitle, otherTitle] = getClusterTitles(this.view, this.otherCluster);
+    const [, otherTitle] = getClusterTitles(this.view, this.otherCluster);
     const formatTime = (timeMs?: number | null) => formatExactTime(timeMs!, Date.now());
     let subject = html`With ${renderZnodePath(right ?? "")}${otherTitle && ` on ${otherTitle}`}`;
     if (kind === "subtree.diff-file") subject = html`With an export file`;
     if (kind === "subtree.diff-history") subject = html`From ${formatTime(since)} to ${formatTime(until)}`;
-    return html`${pathHeading("Diff", path, ownTitle && ` on ${ownTitle}`)}
-      <p class="dialog-subject">${subject}</p>`;
+    return html`${pathHeading("Diff", path)}
+      <p class="review-moment">${subject}</p>`;
   }
 
   private renderHistoryButtons({ path, parameters }: Job): TemplateResult[] {
@@ -99,7 +99,8 @@ export class DiffReview extends JobDialog {
       permissions: this.otherPermissions.value,
       ownCount: counts["only-right"],
     };
-    return [[right, left] as const, [left, right] as const]
+    // The buttons are in the order of the values that they overwrite.
+    return [[left, right] as const, [right, left] as const]
       .filter(([source]) => counts["differs"] || source.ownCount)
       .map(([source, destination]) => this.renderCopyButton(job, source, destination));
   }

@@ -22,7 +22,12 @@ const MAX_AGE_MS = 24 * 3_600_000;
 
 /** Returns the jobs to list in the Jobs popover: those that are running or have ended within the last day. */
 function recentJobs(jobs: readonly Job[], nowMs: number): Job[] {
-  return jobs.filter((job) => (job.ended_at ?? nowMs) > nowMs - MAX_AGE_MS).slice(0, MAX_JOBS);
+  const recent = jobs.filter((job) => (job.ended_at ?? nowMs) > nowMs - MAX_AGE_MS);
+  // Each choice in a review starts another dry run, and those must not crowd out the job that they led to.
+  const keys = recent.map(({ kind, path, parameters: { to, cluster } }) => JSON.stringify([kind, path, to, cluster]));
+  const isSuperseded = (job: Job, index: number) =>
+    isDryRun(job) && isTransfer(job) && job.state !== "running" && keys.indexOf(keys[index]!) < index;
+  return recent.filter((job, index) => !isSuperseded(job, index)).slice(0, MAX_JOBS);
 }
 
 /** The popover that lists the user's recent jobs. */

@@ -44,8 +44,8 @@ it("names the permission that a copy lacks", async () => {
     services.permissions.paths = permissionsFromNames(["znode.set"]);
   });
   expect(page.texts(".button-row :disabled")).toEqual([
-    "Copy to /a needs subtree.copy",
     "Copy to /b needs subtree.copy",
+    "Copy to /a needs subtree.copy",
   ]);
 });
 
