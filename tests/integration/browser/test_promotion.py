@@ -18,7 +18,7 @@ from tests.support.ensemble import RunningEnsemble
 from tests.support.zooscope import Zooscope
 
 ROOT = "/config/orders"
-FILES = ("application.yml", "features.json", "limits.json", "logging.xml")
+FILES = ("application.yml", "features.json", "limits.properties", "logging.xml")
 
 
 class Site(NamedTuple):
@@ -72,14 +72,16 @@ def test_two_of_four_files_are_promoted_in_four_clicks_and_undone_in_three(
         assert find_accessibility_violations(page, "dialog[open]") == []
         dialog.get_by_role("button", name="Copy to Production").click()
         expect(dialog.get_by_role("button", name="Overwrite 4 znodes")).to_be_enabled()
-        for count, file in ((3, "application.yml"), (2, "logging.xml")):
-            checkbox = dialog.get_by_role("checkbox", name=file)
-            checkbox.uncheck()
+        last_checkbox = dialog.get_by_role("checkbox", name=FILES[-1])
+        position = last_checkbox.bounding_box()
+        for count, file in ((3, "application.yml"), (2, "limits.properties")):
+            dialog.get_by_role("checkbox", name=file).uncheck()
             expect(dialog.get_by_role("button", name=f"Overwrite {count} znodes")).to_be_enabled()
+            assert last_checkbox.bounding_box() == pytest.approx(position, abs=1)
         dialog.get_by_role("button", name="Overwrite 2 znodes").click()
         undo = page.button("Undo…")
         expect(undo).to_be_visible()
-        assert list_promoted(site) == ["features.json", "limits.json"]
+        assert list_promoted(site) == ["features.json", "logging.xml"]
 
         undo.click()
         expect(dialog.locator(".dialog-cluster")).to_have_text("Production")

@@ -37,13 +37,19 @@ export class Exclusions {
     const isReturning = status === "skip" && differs.includes("excluded") && this.wasExcluded(pattern);
     if ((isUntouched && !isReturning) || (frequent && excludesFrequent))
       return html`<span class="review-include"></span>`;
+    const toggle = ({ target }: Event): void => {
+      // The status of a row that is left out can take fewer lines, which would move the rows below it.
+      const row = (target as Element).closest("li")!;
+      row.style.minHeight = `${row.getBoundingClientRect().height}px`;
+      choose(isExcluded ? { exclude: others } : addExclusions(parameters, [pattern]));
+    };
     return html`<input
       type="checkbox"
       class="review-include"
       aria-label="${status === "delete" || isKept ? "Delete" : this.verb} ${isGroup ? "the znodes under " : ""}${truncateName(path)}"
       data-tooltip="Clear this checkbox to leave the znode unchanged"
       .checked=${live(!isExcluded)}
-      @change=${() => choose(isExcluded ? { exclude: others } : addExclusions(parameters, [pattern]))}
+      @change=${toggle}
     />`;
   }
 
