@@ -151,6 +151,25 @@ class Registry:
 
 
 @contextlib.contextmanager
+def keep_server_awake(ensemble: RunningEnsemble) -> Iterator[None]:
+    """Keep reading, because the CommitProcessor of ZooKeeper 3.8.0 can overlook a request until another one arrives."""
+    stopped = threading.Event()
+    with ensemble.client() as client:
+
+        def read() -> None:
+            while not stopped.wait(0.05):
+                client.exists_async("/")
+
+        reader = threading.Thread(target=read)
+        reader.start()
+        try:
+            yield
+        finally:
+            stopped.set()
+            reader.join()
+
+
+@contextlib.contextmanager
 def monitor_registry(size: Size) -> Iterator[Zooscope]:
     """Yield a Zooscope that has read a registry whose instances keep being replaced."""
     soft_limit, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -161,7 +180,8 @@ def monitor_registry(size: Size) -> Iterator[Zooscope]:
         ensemble = cleanup.enter_context(RunningEnsemble(directory / "servers", 1, 1_024, **settings))
         host, _, port = ensemble.hosts.rpartition(":")
         registry = cleanup.enter_context(contextlib.closing(Registry((host, int(port)), size)))
-        registry.populate()
+        with keep_server_awake(ensemble):
+            registry.populate()
         (directory / "home").mkdir()
         zooscope = cleanup.enter_context(Zooscope(directory / "home", "--zookeeper", ensemble.hosts))
 
