@@ -77,6 +77,8 @@ async def test_changes_are_serialized_with_all_fields(viewer: SignedInUser, hub:
         "missing_reason": "",
         "acl": None,
         "from": None,
+        "owner": "",
+        "removal_cause": "",
     }
     assert acl["acl"][0]["id"] == "bob:•••", "digests must be masked"
 
