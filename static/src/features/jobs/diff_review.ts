@@ -38,6 +38,12 @@ export class DiffReview extends JobDialog {
     task: ([cluster]) => this.services.permissions.fetchFor(cluster),
   });
 
+  /** The result replaces the focused button. The arrow keys work only while the focus is inside this element. */
+  protected override updated(): void {
+    if (document.activeElement === this.closest("dialog"))
+      this.querySelector<HTMLElement>(".button-row button")?.focus();
+  }
+
   protected override render(): TemplateResult {
     const { job } = this;
     if (job?.state !== "done" || !job.report) return super.render();
