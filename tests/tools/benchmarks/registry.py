@@ -186,8 +186,9 @@ def monitor_registry(size: Size) -> Iterator[Zooscope]:
         zooscope = cleanup.enter_context(Zooscope(directory / "home", "--zookeeper", ensemble.hosts))
 
         def is_analyzed() -> bool:
-            applications = zooscope.admin.try_get("/api/applications") or []
-            return [item["state"] for item in applications] == ["detected"] * (size.service_count + 1)
+            status, applications = zooscope.admin.send("GET", "/api/applications")
+            states = [item["state"] for item in applications] if status == 200 else []
+            return states == ["detected"] * (size.service_count + 1)
 
         wait_for("the registry is analyzed", is_analyzed, 300)
         stopped = threading.Event()
