@@ -93,6 +93,8 @@ def test_search_finds_what_the_page_shows(page: Page) -> None:
     expect(page.find(".search-hit mark")).to_have_text(["10.0.0.6%3A20880"])
     search_box.fill("orderservice")
     expect(page.find(".search-hit mark")).to_have_text(["OrderService"] * 3)
+    search_box.fill("/app/al")
+    expect(page.find(".search-hit .hit-path")).to_have_text(["/app/alpha"])
 
 
 def test_finished_search_stays_still_while_its_counts_change(page: Page, lock: BusyLock, client: KazooClient) -> None:

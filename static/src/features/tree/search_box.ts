@@ -35,7 +35,7 @@ export function focusTreeSearch(): void {
 /**
  * The search field above the znode tree, with its results.
  *
- * If the text is a path, `PathFinder` navigates to it. For any other text, `ZnodeSearch` searches the names and the
+ * If the text is a path, Enter makes `PathFinder` navigate to it. `ZnodeSearch` searches the names and the
  * data of znodes. This component also searches the history for deleted znodes.
  */
 @customElement("zs-tree-search")
@@ -167,7 +167,7 @@ export class TreeSearchBox extends AppComponent {
     if (search.isPath || !search.text) return this.goToEnteredPath();
     if (search.hits.length) return this.openHit(0);
     // Retry a search that failed or was canceled before it had a result. One that found nothing is not repeated: it has
-    // a result with zero hits. Names are always searched unless the text is a path, so checking them is enough.
+    // a result with zero hits. The text is not a path here, so checking the names is enough.
     const hasNameSearchResponded = Boolean(search.results.name);
     if (!hasNameSearchResponded) search.run();
   }

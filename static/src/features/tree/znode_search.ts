@@ -92,15 +92,16 @@ export class ZnodeSearch extends Observable {
     urlParams.subscribe(() => this.saveToUrl());
   }
 
-  /** Whether the text is an absolute path. Enter then goes to that path, and the search covers only data. */
+  /** Whether the text is an absolute path. Enter then goes to that path. */
   get isPath(): boolean {
     return this.mode === "substring" && this.text.trimStart().startsWith("/");
   }
 
-  /** The fields that are searched. Each costs a walk in on-demand mode, so only there does `fieldFilter` limit them. */
+  /** The fields that are searched. Each costs a walk in on-demand mode, so only there is one left out. */
   get fields(): readonly SearchField[] {
+    if (!this.isOnDemand) return SEARCH_FIELDS;
     if (this.isPath) return ["data"];
-    return this.isOnDemand && this.fieldFilter ? [this.fieldFilter] : SEARCH_FIELDS;
+    return this.fieldFilter ? [this.fieldFilter] : SEARCH_FIELDS;
   }
 
   /** Why the query is invalid, or why the search of either field has failed. */

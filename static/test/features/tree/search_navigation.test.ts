@@ -56,8 +56,10 @@ test("goes to an entered path", async () => {
   const page = await mountTree(["/config"]);
   page.type("/config");
   await page.waitForSearchStart();
-  // Names and data are normally both searched, but for a path only data is. "substring" is the default match mode.
-  expect(page.searchSubscriptions).toEqual([searchTopic("/config", "data", "substring", DEFAULT_HIT_LIMIT)]);
+  expect(page.searchSubscriptions).toEqual([
+    searchTopic("/config", "path", "substring", DEFAULT_HIT_LIMIT),
+    searchTopic("/config", "data", "substring", DEFAULT_HIT_LIMIT),
+  ]);
   expect(page.root.querySelector(".search-hint")?.textContent).toBe("Press Enter to go to this path.");
   page.pressEnter();
   await page.advance(1000);
