@@ -135,6 +135,26 @@ def test_shortcut_works_on_a_znode_that_was_clicked(page: Page, key: str, kind: 
     expect(page.find(f"dialog[open][data-kind={kind}]")).to_contain_text("/app/alpha")
 
 
+@pytest.mark.parametrize("x", [100, 1000], ids=["name", "where-the-inspector-opens"])
+def test_double_click_expands_the_folder_that_was_clicked(page: Page, x: int) -> None:
+    expect(page.open("/znodes").button("New", exact=True)).to_be_enabled()
+    row = page.row("/move")
+    expect(row).to_have_attribute("aria-expanded", "false")
+    before = row.bounding_box()
+    assert before
+    page.tab.mouse.click(x, before["y"] + before["height"] / 2)
+    expect(page.find(".znode-name")).to_have_text("/move")
+    after = row.bounding_box()
+    assert after
+    assert after["y"] == before["y"]
+    page.tab.mouse.down(click_count=2)
+    page.tab.mouse.up(click_count=2)
+    expect(row).to_have_attribute("aria-expanded", "true")
+    expect(page.find(".znode-name")).to_have_text("/move")
+    row.dblclick()
+    expect(row).to_have_attribute("aria-expanded", "false")
+
+
 def test_type_ahead_keeps_the_letters(page: Page) -> None:
     page.open(znode_url("/app/events")).row("alpha").click()
     page.tab.keyboard.press("e")

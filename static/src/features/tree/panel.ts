@@ -114,7 +114,6 @@ export class TreePanel extends AppComponent {
           aria-multiselectable=${canCheck ? "true" : nothing}
           data-checked=${canCheck ? checked : "never"}
           @click=${this.input.handleClick}
-          @dblclick=${this.input.handleDoubleClick}
           @contextmenu=${this.input.handleContextMenu}
           @pointerdown=${this.input.handlePointerDown}
           @keydown=${this.input.handleKeyDown}

@@ -83,6 +83,7 @@ export class TreeInput {
       if (isCtrlClick || target.closest(".row-checkbox")) return checkedZnodes.toggle(toSelectedZnode(line));
     }
     this.handlePlainClick(line.path);
+    if (isLoaded(line)) this.listenForSecondClick(line);
   };
 
   /**
@@ -108,11 +109,20 @@ export class TreeInput {
     this.tree.select(path);
   }
 
-  readonly handleDoubleClick = (event: MouseEvent): void => {
-    const line = this.tree.layout.at(getLineNumber(event));
-    const isOnControl = (event.target as Element).closest("[data-expander], .row-checkbox") !== null;
-    if (isLoaded(line) && line.row.children && !isOnControl) this.tree.toggle(line.path);
-  };
+  /**
+   * Makes a double-click expand or collapse the znode of its first click. That click may have opened the inspector
+   * under the pointer, so `dblclick` would miss the row, and the second click could press one of the inspector's buttons.
+   */
+  private listenForSecondClick({ path, row }: LoadedLine): void {
+    const handleNextClick = (event: MouseEvent): void => {
+      if (event.detail !== 2) return;
+      event.preventDefault();
+      event.stopPropagation();
+      this.tree.focus();
+      if (row.children) this.tree.toggle(path);
+    };
+    addEventListener("click", handleNextClick, { capture: true, once: true });
+  }
 
   readonly handleContextMenu = (event: MouseEvent): void => {
     if (this.didLongPress) return event.preventDefault();
