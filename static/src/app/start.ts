@@ -1,5 +1,5 @@
 import "../ui/styles/buttons.css";
-import type { DiffRenderer, FieldLoader, ViewerLoader } from "../ui/editor_launcher";
+import type { DiffRenderer, EarlierValue, FieldLoader, ViewerLoader } from "../ui/editor_launcher";
 import type { Services } from "../ui/services";
 import type { LiveSocket, SocketEvents } from "../live/socket";
 import type { ServerClock } from "../live/server_clock";
@@ -20,7 +20,7 @@ export interface DataSource {
   socket(events: SocketEvents): Pick<LiveSocket, "send" | "start" | "state">;
   clock: Pick<ServerClock, "addSample" | "offset">;
   /** Loads and opens the data editor. A recording file has no editor. */
-  edit?(services: Services, path: string, value?: Uint8Array): Promise<void>;
+  edit?(services: Services, path: string, value?: EarlierValue): Promise<void>;
   /** Renders a diff of two znode values. The renderer is part of the editor, so a recording file lacks it too. */
   renderSideBySideDiff?: DiffRenderer;
   /** Without it, values are shown as plain text. */

@@ -50,13 +50,19 @@ export type DiffRenderer = (
   right: Uint8Array,
 ) => Promise<{ destroy(): void; note: string }>;
 
+export interface EarlierValue {
+  data: Uint8Array;
+  /** Names the value in the review, such as "Value of version 3". */
+  label: string;
+}
+
 /**
  * The entry points of the data editor, which loads on demand. They are null in a recording file (a standalone HTML
  * export of the dashboard), because that file does not include the editor.
  */
 export interface EditorLauncher {
-  /** Opens the editor for a znode, optionally prefilled with another value. */
-  open: ((path: string, value?: Uint8Array) => void) | null;
+  /** Opens the editor for a znode, optionally prefilled with an earlier value. */
+  open: ((path: string, value?: EarlierValue) => void) | null;
   renderSideBySideDiff: DiffRenderer | null;
   loadViewer: ViewerLoader | null;
   loadField: FieldLoader | null;

@@ -2,6 +2,7 @@ import type { ReactiveController, ReactiveControllerHost } from "lit";
 import { fromBase64 } from "../../format/bytes";
 import { truncateName } from "../../format/truncated_names";
 import { znodeTopic } from "../../live/topics";
+import type { EarlierValue } from "../../ui/editor_launcher";
 import type { Services } from "../../ui/services";
 import { findWriteWarnings } from "../../ui/write_warning";
 import { ChangeTracker, deleteDraft, type EditorDraft, readDraft } from "./change_tracker";
@@ -99,12 +100,12 @@ export class EditorController implements ReactiveController {
   private unsubscribe: (() => void) | undefined;
   private isClosed = false;
 
-  /** `earlierData` is an old value to revert to. If it is given, it replaces the text and the review opens at once. */
+  /** `earlierValue` is an old value to revert to. If it is given, it replaces the text and the review opens at once. */
   constructor(
     private readonly host: EditorHost,
     readonly services: Services,
     readonly path: string,
-    private readonly earlierData?: Uint8Array,
+    readonly earlierValue?: EarlierValue,
   ) {
     const { api } = services;
     const { buffer } = this;
@@ -226,7 +227,7 @@ export class EditorController implements ReactiveController {
     });
     void renderAndFocus(this.host, this.buffer);
     if (draft) this.applyDraft(draft);
-    if (this.earlierData) await this.revertTo(this.earlierData);
+    if (this.earlierValue) await this.revertTo(this.earlierValue.data);
     else this.changes.refresh();
   }
 
@@ -267,7 +268,9 @@ export class EditorController implements ReactiveController {
     const { toasts, editor, store } = this.services;
     const { base: savedVersion, replacedData } = this.session;
     // Undo opens a new editor dialog that reverts to the replaced data.
-    const undo = replacedData ? () => editor.open?.(this.path, replacedData) : undefined;
+    const undo = replacedData
+      ? () => editor.open?.(this.path, { data: replacedData, label: "Previous value" })
+      : undefined;
     const [warning] = findWriteWarnings(store.latest("groups"), [this.path]);
     const text = warning?.message ?? `Now at version ${savedVersion?.version ?? 0}.`;
     const outcome = warning?.kind === "ineffective" ? ", but it is not in effect" : "";

@@ -11,6 +11,7 @@ import { copyToClipboard } from "../../ui/clipboard";
 import type { ViewState } from "../../live/view";
 import { ClockController } from "../../ui/clock";
 import { Dialog } from "../../ui/dialog";
+import type { EarlierValue } from "../../ui/editor_launcher";
 import { icon } from "../../ui/icons";
 import { renderSignInAgain } from "../../ui/sign_in_again";
 import { renderWriteWarning } from "../../ui/write_warning";
@@ -54,10 +55,10 @@ export class EditorDialog extends Dialog {
     services: Services,
     path: string,
     /** An old value to revert to. If it is given, the dialog starts with a review of that value. */
-    earlierData?: Uint8Array,
+    earlierValue?: EarlierValue,
   ) {
     super();
-    this.editor = new EditorController(this, services, path, earlierData);
+    this.editor = new EditorController(this, services, path, earlierValue);
     // The notice of another client's change shows its age, so render every second while there is one (0 is never).
     new ClockController(this, () => (this.editor.session.remoteChange ? 1_000 : 0));
   }
@@ -124,7 +125,9 @@ export class EditorDialog extends Dialog {
     const editedLabel = isMerged ? "Merged" : "Your version";
     return html`<div class="edit-sides">
       <span class="is-theirs">Current: version ${target.version}</span>
-      <span class="is-mine">${this.editor.isUnmodifiedRevert ? "Earlier value" : editedLabel} (unsaved)</span>
+      <span class="is-mine"
+        >${this.editor.isUnmodifiedRevert ? this.editor.earlierValue?.label : editedLabel} (unsaved)</span
+      >
     </div>`;
   }
 

@@ -94,7 +94,10 @@ function renderRevertButton(host: HistoryHost, change: RecordedChange): Template
   const hasEditor = editor.open !== null;
   if (!isRevertible || !znode?.exists || !hasEditor || !permissions.paths.allows("znode.set", host.path))
     return nothing;
-  return renderButton(host, "Revert", () => editor.open?.(host.path, fromBase64(change.data ?? "")));
+  const label = change.version === null ? "Earlier value" : `Value of version ${change.version}`;
+  return renderButton(host, "Use this value", () =>
+    editor.open?.(host.path, { data: fromBase64(change.data ?? ""), label }),
+  );
 }
 
 /** Renders a button that restores the host's subtree (see `getRestoreAction`). Ephemeral znodes get none. */

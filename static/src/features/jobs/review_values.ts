@@ -115,12 +115,13 @@ export class ReviewValues extends AppComponent {
     const { editor, permissions, znodeActions } = this.services;
     if (this.current.exists === null || !exists || error) return nothing;
     const openEditor = permissions.paths.allows("znode.set", path) ? editor.open : null;
+    const label = `Value at ${formatPointInTime(Number(this.job.parameters["since"]), Date.now())}`;
     const onClick = this.current.exists
-      ? openEditor && (() => openEditor(path, data))
+      ? openEditor && (() => openEditor(path, { data, label }))
       : znodeActions.getRestoreAction(path);
     if (!onClick) return nothing;
     return html`<button type="button" class="btn-quiet" @click=${onClick}>
-      ${this.current.exists ? "Revert…" : "Restore…"}
+      ${this.current.exists ? "Use this value…" : "Restore…"}
     </button>`;
   }
 

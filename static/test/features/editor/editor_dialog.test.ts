@@ -70,7 +70,7 @@ it("closes the review when the draft is discarded", async () => {
   expect(harness.dialog.editor.text).toBe("first");
 });
 
-/** Reopens the dialog as the Revert button in the znode's history does, with an earlier value to save. */
+/** Reopens the dialog as "Use this value" in the znode's history does, with an earlier value to save. */
 async function openEarlierValue(): Promise<void> {
   harness.dialog.close();
   await harness.open(new TextEncoder().encode("earlier"));
@@ -78,7 +78,7 @@ async function openEarlierValue(): Promise<void> {
 
 it("opens an earlier value in the review, next to the stored value", async () => {
   await openEarlierValue();
-  expect(harness.dialogText).toContain(`${REVIEW_LABEL} Earlier value (unsaved)`);
+  expect(harness.dialogText).toContain(`${REVIEW_LABEL} Value of version 0 (unsaved)`);
 });
 
 it("closes without asking if the earlier value was not edited", async () => {
@@ -107,7 +107,7 @@ it("keeps a draft if the browser closes the dialog", async () => {
 it("refuses a revert while an editor is open, and offers it again in a toast", async () => {
   const { dialogs, toasts } = harness.page.services;
   // The editor from `beforeEach` is still open, so no second one opens.
-  openEditor(harness.page.services, "/a", new TextEncoder().encode("earlier"));
+  openEditor(harness.page.services, "/a", { data: new TextEncoder().encode("earlier"), label: "Value of version 0" });
   expect(dialogs.overlays).toHaveLength(1);
 
   await harness.close();
@@ -115,7 +115,7 @@ it("refuses a revert while an editor is open, and offers it again in a toast", a
   const retryRevert = toasts.items.at(-1)!.undo!;
   retryRevert();
   const unsavedSideLabel = ".is-mine";
-  await waitFor(() => expect(harness.page.texts(unsavedSideLabel)).toEqual(["Earlier value (unsaved)"]));
+  await waitFor(() => expect(harness.page.texts(unsavedSideLabel)).toEqual(["Value of version 0 (unsaved)"]));
 
   // The harness did not open this editor, so `afterEach` would not close it.
   dialogs.close(dialogs.topmost);

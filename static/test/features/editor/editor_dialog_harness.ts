@@ -44,7 +44,11 @@ export class EditorDialogHarness {
 
   /** Opens a new dialog. `earlierData` is a value from the history that the user wants to revert to. */
   async open(earlierData?: Uint8Array): Promise<void> {
-    this.dialog = new EditorDialog(this.page.services, "/a", earlierData);
+    this.dialog = new EditorDialog(
+      this.page.services,
+      "/a",
+      earlierData && { data: earlierData, label: "Value of version 0" },
+    );
     this.page.services.dialogs.openOverlay(this.dialog);
     await waitFor(() => expect(this.dialog.editor.codeEditor).not.toBeNull());
     await this.page.settle();

@@ -37,7 +37,7 @@ export async function mountHistory(changes: RecordedChange[], znode: Znode | nul
     // As the API does, return only the newest `limit` changes.
     return [200, matches.slice(-Number(query.get("limit")))];
   });
-  // The Revert buttons appear only if an editor is available.
+  // The "Use this value" buttons appear only if an editor is available.
   page.services.editor.open = () => {};
   await page.render(html`<zs-history-tab .path=${PATH} .znode=${znode}></zs-history-tab>`);
   return page;

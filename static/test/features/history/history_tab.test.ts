@@ -14,19 +14,20 @@ it("lists each change with its author and a button to revert to it", async () =>
   ];
   const page = await mountHistory(changes, { path: PATH, exists: true });
   expect(page.texts(".history li")).toEqual([
-    // This change has no Revert button, because its value has expired.
+    // This change has no button, because its value has expired.
     expect.stringMatching(
       /^Version 2.*session 0x7 from an unknown address This value was removed by .* limits\. Restore to before this…$/,
     ),
     // "onetwo" is the text of a diff: the removed line "one", followed by the added line "two".
-    expect.stringMatching(/^Version 1.*anna onetwo Revert… Restore to before this…$/),
-    expect.stringMatching(/^Created.*The author is unknown\. one Revert…$/),
+    expect.stringMatching(/^Version 1.*anna onetwo Use this value… Restore to before this…$/),
+    expect.stringMatching(/^Created.*The author is unknown\. one Use this value…$/),
   ]);
   const edits: string[] = [];
-  page.services.editor.open = (path, value) => void edits.push(`${path} ${new TextDecoder().decode(value)}`);
+  page.services.editor.open = (path, value) =>
+    void edits.push(`${path} ${new TextDecoder().decode(value?.data)}, ${value?.label}`);
   const oldestRevertButton = page.find(".history li:last-child .btn-quiet");
   oldestRevertButton.click();
-  expect(edits).toEqual([`${PATH} one`]);
+  expect(edits).toEqual([`${PATH} one, Value of version 0`]);
 });
 
 it("shows the last value of a deleted znode and the time range of the deletion", async () => {

@@ -64,10 +64,10 @@ it("offers to revert an existing znode and to restore a deleted one", async () =
   const reverted: string[] = [];
   const page = await openDiff(fields, { x: "changed", y: "deleted" }, { old: past, new: past }, (each) => {
     for (const path of ["/a", "/a/x"]) each.fakeTree.add(path);
-    each.services.editor.open = (path, data) => void reverted.push(`${path} ${new TextDecoder().decode(data)}`);
+    each.services.editor.open = (path, value) => void reverted.push(`${path} ${new TextDecoder().decode(value?.data)}`);
   });
-  await waitFor(() => expect(page.texts(".value-diff button")).toEqual(["Revert…"]));
-  await page.click("Revert…");
+  await waitFor(() => expect(page.texts(".value-diff button")).toEqual(["Use this value…"]));
+  await page.click("Use this value…");
   expect(reverted).toEqual(["/a/x old"]);
   await page.click("/a/y");
   await waitFor(() => expect(page.texts(".value-diff button")).toEqual(["Restore…"]));
