@@ -117,6 +117,8 @@ def _read_changes(api: Api, query: Json, limit: int, *, follow: bool, has_learne
     page = changes[-limit:]
     if all(change["kind"] == "gap" for change in page) and not follow:
         note("No matching change is recorded." + ("" if query["recursive"] else " For descendants, add --recursive."))
+    elif not query["recursive"] and _is_folder(api, query["path"]):
+        note("For the changes of its descendants, add --recursive.")
     if any(
         change["kind"] != "gap" and not (change["author"] or change["session"] or change["access"]) for change in page
     ):
@@ -134,6 +136,15 @@ def _read_changes(api: Api, query: Json, limit: int, *, follow: bool, has_learne
         else:
             time.sleep(POLL_INTERVAL_SECONDS)
         page = api.get("/history", after=after, **query)
+
+
+def _is_folder(api: Api, path: str) -> bool:
+    """Return whether a znode other than the root is known to have children and no data."""
+    try:
+        stat = api.get("/znodes", path=path).get("stat", {})
+    except ApiError:
+        return False
+    return path != "/" and bool(stat.get("children")) and not stat.get("data_length")
 
 
 def _format_change(change: Json) -> Row:

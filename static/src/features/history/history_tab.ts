@@ -1,6 +1,7 @@
 // The History tab, and the notice that replaces the details of a deleted znode.
 import { html, nothing, type PropertyValues, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
+import { ROOT } from "../../format/paths";
 import { formatPointInTime, formatTimeAgo } from "../../format/times";
 import type { Znode } from "../../live/protocol";
 import { formatChangeTime } from "../../playback/point_in_time";
@@ -25,13 +26,19 @@ export class HistoryTab extends AppComponent {
   /** A time range that another page has linked to. Setting it shows the changes of the whole subtree in that range. */
   @property({ attribute: false }) requestedRange: TimeRange | null = null;
 
+  /** The last path that was seen with children and no data. Losing its last child does not change the scope. */
+  private folderPath = "";
+
   // The filters are kept in the URL, in the query parameters "history" and "history-range".
-  private readonly scope = new QueryParam<HistoryScope>(this, "history", /* default */ "znode", ["znode", "subtree"]);
+  private readonly scopeParam = new QueryParam<HistoryScope | "">(this, "history", /* default */ "", [
+    "znode",
+    "subtree",
+  ]);
   private readonly rangeParam = new QueryParam<string>(this, "history-range", /* default */ "");
   /** Loads the changes that match the filters, and reloads them when `revision` changes. */
   private readonly history = new HistoryController(
     this,
-    () => ({ path: this.path, recursive: this.scope.value === "subtree", range: this.range }),
+    () => ({ path: this.path, recursive: this.scope === "subtree", range: this.range }),
     () => this.revision,
   );
   /** With a time range, the list does not show whether a deletion is the znode's latest change. */
@@ -47,6 +54,14 @@ export class HistoryTab extends AppComponent {
   constructor() {
     super();
     this.observe(() => this.services.permissions);
+  }
+
+  private get defaultScope(): HistoryScope {
+    return this.folderPath === this.path ? "subtree" : "znode";
+  }
+
+  private get scope(): HistoryScope {
+    return this.scopeParam.value || this.defaultScope;
   }
 
   /** The URL stores the range together with its znode's path, so that it does not apply to the next selected znode. */
@@ -66,7 +81,7 @@ export class HistoryTab extends AppComponent {
    */
   private get revision(): string {
     const { status } = this.view;
-    const clusterZxid = this.scope.value === "subtree" ? status?.zxid : "";
+    const clusterZxid = this.scope === "subtree" ? status?.zxid : "";
     const source = [status?.session, status?.data_directory?.loading];
     return [
       this.znode?.stat?.mzxid,
@@ -79,8 +94,10 @@ export class HistoryTab extends AppComponent {
   }
 
   protected override willUpdate(changed: PropertyValues<this>): void {
+    const { stat, redacted } = this.znode ?? {};
+    if (stat?.children && !stat.data_length && !redacted && this.path !== ROOT) this.folderPath = this.path;
     if (!changed.has("requestedRange") || !this.requestedRange) return;
-    this.scope.value = "subtree";
+    this.scopeParam.value = "subtree";
     this.rangeParam.value = formatHistoryRange(this.requestedRange, this.path);
   }
 
@@ -97,8 +114,8 @@ export class HistoryTab extends AppComponent {
   }
 
   private renderScopeButton(scope: HistoryScope, label: string): TemplateResult {
-    const select = () => (this.scope.value = scope);
-    return html`<button type="button" aria-pressed=${this.scope.value === scope} @click=${select}>${label}</button>`;
+    const select = () => (this.scopeParam.value = scope === this.defaultScope ? "" : scope);
+    return html`<button type="button" aria-pressed=${this.scope === scope} @click=${select}>${label}</button>`;
   }
 
   private renderRange(): TemplateResult | typeof nothing {

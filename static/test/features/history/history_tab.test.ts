@@ -2,6 +2,7 @@
 import { html } from "lit";
 import { expect, it } from "vitest";
 import "../../../src/features/history";
+import type { Znode } from "../../../src/live/protocol";
 import { waitFor } from "../../support/clock";
 import { OperatorPage, respond } from "../jobs/support";
 import { change, mountHistory, PATH } from "./history_fixture";
@@ -130,4 +131,16 @@ it("shows the changed lines of a write whose previous version is not among the l
   await page.click("Include descendants");
   await waitFor(() => expect(page.texts('.history-lines [data-sign="-"]')).toEqual(["old"]));
   expect(page.texts('.history-lines [data-sign="+"]')).toEqual(["new"]);
+});
+
+it.each([
+  { children: 1, data_length: 0, count: 2 },
+  { children: 1, data_length: 5, count: 1 },
+  { children: 0, data_length: 0, count: 1 },
+])("includes the descendants only for a znode with children and no data: %o", async ({ count, ...stat }) => {
+  const changes = [change(1, { kind: "created" }), change(2, { path: `${PATH}/child` })];
+  const page = await mountHistory(changes, { path: PATH, exists: true, stat } as Znode);
+  expect(page.texts(".history li")).toHaveLength(count);
+  await page.click("This znode");
+  await waitFor(() => expect(page.texts(".history li")).toHaveLength(1));
 });

@@ -1,0 +1,39 @@
+"""Test that a habit from a shell or from another tool does not give a wrong result."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import pytest
+from click.testing import CliRunner, Result
+
+from dashboard.cli.api import Api, Json
+from dashboard.cli.main import zooscope
+
+CLUSTER = {"name": "prod", "title": "", "health": "healthy", "summary": "", "problems": [], "connection": "live"}
+
+Run = Callable[..., Result]
+
+
+@pytest.fixture
+def run(monkeypatch: pytest.MonkeyPatch) -> Run:
+    """Run a command line. Each keyword is the response of the endpoint with that name."""
+    monkeypatch.setenv("ZOOSCOPE_URL", "http://localhost:1")
+    monkeypatch.setenv("ZOOSCOPE_TOKEN", "token")
+
+    def run(command: str, **responses: object) -> Result:
+        responses |= {"overview": {"cluster": CLUSTER, "servers": []}, "clusters/titles": {"prod": "prod"}}
+        monkeypatch.setattr(
+            Api, "get", lambda api, path, /, **query: [] if query.get("before") else responses[path[1:]]
+        )
+        return CliRunner().invoke(zooscope, [*command.split(), "--cluster", "prod"], catch_exceptions=False)
+
+    return run
+
+
+@pytest.mark.parametrize(("path", "size", "is_named"), [("/a", 0, True), ("/a", 1, False), ("/", 0, False)])
+def test_history_of_a_folder_names_recursive(run: Run, path: str, size: int, is_named: bool) -> None:
+    change: Json = dict.fromkeys(["from", "access", "version", "author", "client", "session"])
+    change |= {"id": "1", "kind": "created", "path": path, "at": 1}
+    result = run(f"history {path}", history=[change], znodes={"stat": {"children": 2, "data_length": size}})
+    assert ("--recursive" in result.stderr) == is_named
