@@ -1,5 +1,5 @@
 import { HighlightStyle, syntaxHighlighting } from "@codemirror/language";
-import { EditorView } from "@codemirror/view";
+import { EditorView, highlightTrailingWhitespace } from "@codemirror/view";
 import { tags } from "@lezer/highlight";
 
 const highlightStyle = HighlightStyle.define([
@@ -52,6 +52,10 @@ const baseTheme = EditorView.theme({
   "&.cm-focused .cm-matchingBracket": { backgroundColor: "transparent", outline: "1.5px solid var(--color-border)" },
   "&.cm-focused .cm-nonmatchingBracket": { backgroundColor: "transparent", color: "var(--color-danger)" },
   ".cm-specialChar": { color: "var(--color-danger)", backgroundColor: "var(--color-danger-tint)", borderRadius: "3px" },
+  ".cm-trailingSpace": {
+    backgroundColor: "color-mix(in oklab, var(--color-danger) 35%, transparent)",
+    borderBottom: "2px dotted var(--color-danger)",
+  },
   ".cm-foldGutter span": { color: "var(--color-text-muted)" },
   ".cm-foldPlaceholder": {
     backgroundColor: "var(--color-surface)",
@@ -150,4 +154,4 @@ const baseTheme = EditorView.theme({
 });
 
 /** The editor's colors and spacing. They refer to the page's CSS variables, which the shadow root inherits. */
-export const editorTheme = [baseTheme, syntaxHighlighting(highlightStyle)];
+export const editorTheme = [baseTheme, syntaxHighlighting(highlightStyle), highlightTrailingWhitespace()];

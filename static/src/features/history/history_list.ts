@@ -308,6 +308,13 @@ function renderNote(text: string): TemplateResult {
 
 function renderLine({ sign, text }: DiffLine): TemplateResult {
   // `text` is a single line. `splitLines` also divides it into runs, so that invisible characters can be marked.
-  const [textRuns = []] = splitLines(text);
-  return html`<span data-sign=${sign}>${textRuns.map(renderTextRun)}</span>`;
+  const render = (part: string) => splitLines(part)[0]?.map(renderTextRun);
+  const end = text.trimEnd().length;
+  // The CR of a CRLF line ending is not marked.
+  const lineEnd = text.endsWith("\r") ? text.length - 1 : text.length;
+  const trailingSpace =
+    end < lineEnd ? html`<span class="trailing-space">${render(text.slice(end, lineEnd))}</span>` : nothing;
+  return html`<span data-sign=${sign}
+    >${render(text.slice(0, end))}${trailingSpace}${render(text.slice(lineEnd))}</span
+  >`;
 }

@@ -128,3 +128,8 @@ it("closes and keeps a draft if it is removed from the page", async () => {
   await harness.open();
   expect(harness.dialog.editor.text).toBe("firstx");
 });
+
+it("marks the whitespace at the end of a line", () => {
+  harness.typeAtEnd(" \t");
+  expect(harness.codeMirror.dom.querySelector(".cm-trailingSpace")?.textContent).toBe(" \t");
+});

@@ -144,3 +144,8 @@ it.each([
   await page.click("This znode");
   await waitFor(() => expect(page.texts(".history li")).toHaveLength(1));
 });
+
+it("marks the whitespace at the end of a line", async () => {
+  const page = await mountHistory([change(1, { kind: "created", data: btoa("a = 1\r\nb = 2 \t\r\n") })]);
+  expect(page.find(".history-lines .trailing-space").textContent).toBe(" \t");
+});
