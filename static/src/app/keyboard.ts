@@ -1,7 +1,7 @@
 // Listens for keyboard shortcuts, and decides whether a key belongs to the page or to the focused control.
 import { hasPresenterKeys } from "../live/overview";
 import type { ViewState } from "../live/view";
-import { getKeyName } from "../ui/key_name";
+import { getKeyName, isCtrlLetter } from "../ui/key_name";
 import { getCommandForKey } from "./shortcuts";
 
 /**
@@ -45,7 +45,7 @@ export class SpaceKeyInterceptor {
 
   private readonly handleKeyDown = (event: KeyboardEvent): void => {
     const hasModifier = event.ctrlKey || event.metaKey || event.altKey || event.shiftKey;
-    if (event.key !== " " || hasModifier || event.isComposing) return;
+    if (event.key !== " " || hasModifier) return;
     if (event.target !== this.clickedButton) return;
     const wasHandled = this.onSpace(event);
     if (!wasHandled) return;
@@ -65,8 +65,17 @@ export class SpaceKeyInterceptor {
 const TEXT_FIELDS = "input, textarea, select, [contenteditable]:not([aria-readonly])";
 const ACTIVATED_BY_SPACE = "button, summary, [role=button], [role=tab], [role=slider], [role=treeitem], [role=option]";
 
+/** Safari ends a composition before the `keydown` of its last key, which then has only this code to show for it. */
+const INPUT_METHOD_KEY_CODE = 229;
+
+/** Keeps a key that an input method is composing from every other listener, such as an Enter that picks a candidate. */
+function stopComposedKey(event: KeyboardEvent): void {
+  if (event.isComposing || event.keyCode === INPUT_METHOD_KEY_CODE) event.stopImmediatePropagation();
+}
+
 /** Dispatches the commands of the keyboard shortcuts. */
 export function listenForShortcuts(getView: () => ViewState): void {
+  window.addEventListener("keydown", stopComposedKey, { capture: true });
   window.addEventListener("keydown", (event) => {
     if (isSearchShortcut(event)) {
       event.preventDefault();
@@ -102,13 +111,13 @@ export function listenForShortcuts(getView: () => ViewState): void {
 }
 
 /** Unlike the other shortcuts, Ctrl+K and Cmd+K also work in a text field. */
-function isSearchShortcut({ key, ctrlKey, metaKey, altKey, shiftKey }: KeyboardEvent): boolean {
-  return (ctrlKey || metaKey) && !altKey && !shiftKey && /^k$/i.test(key) && !document.querySelector("dialog[open]");
+function isSearchShortcut(event: KeyboardEvent): boolean {
+  return isCtrlLetter(event, "k") && !document.querySelector("dialog[open]");
 }
 
 /** Returns false if the key press belongs to a field, a dialog or the browser. */
 export function isShortcutEvent(event: KeyboardEvent): boolean {
-  if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey || event.isComposing) return false;
+  if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey) return false;
   if (document.querySelector("dialog[open]")) return false;
   // If a popover other than a tooltip is open, leave Escape to the browser, which closes the popover.
   if (event.key === "Escape" && document.querySelector(":popover-open:not(zs-tooltip)")) return false;

@@ -126,7 +126,7 @@ export class DialogHost extends AppComponent {
    * dialog even if that event is prevented.
    */
   private handleKeyDown(event: KeyboardEvent): void {
-    if (event.key === "Escape" && !event.defaultPrevented && !event.isComposing) this.handleCancel(event);
+    if (event.key === "Escape" && !event.defaultPrevented) this.handleCancel(event);
   }
 
   /** Handles a close request: Escape, or the back gesture on a phone. */

@@ -71,7 +71,7 @@ export function form(content: TemplateResult, submit: () => void): TemplateResul
   };
   const handleKeyDown = (event: KeyboardEvent): void => {
     const isField = event.target instanceof HTMLInputElement && event.target.type !== "file";
-    if (event.key === "Enter" && !event.isComposing && isField) handleSubmit(event);
+    if (event.key === "Enter" && isField) handleSubmit(event);
   };
   return html`<form class="dialog-form" novalidate @submit=${handleSubmit} @keydown=${handleKeyDown}>${content}</form>`;
 }

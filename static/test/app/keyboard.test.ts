@@ -1,6 +1,8 @@
 // Space is the shortcut that pauses the page. These tests check when it does that, and when it presses a button.
-import { afterEach, beforeEach, expect, it } from "vitest";
-import { isShortcutEvent, SpaceKeyInterceptor } from "../../src/app/keyboard";
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { isShortcutEvent, listenForShortcuts, SpaceKeyInterceptor } from "../../src/app/keyboard";
+import type { ViewState } from "../../src/live/view";
+import { isCtrlLetter } from "../../src/ui/key_name";
 
 /** Presses a key on `target`, and returns whether that counts as a shortcut. */
 const press = (key: string, target: Element, eventOptions: KeyboardEventInit = {}) => {
@@ -98,4 +100,26 @@ it("does not intercept Space on a tree row, which has its own use for the key", 
   click(row);
   expect(pressSpace(row).defaultPrevented).toBe(false);
   expect(pauseCount).toBe(0);
+});
+
+it.each([
+  { key: "S", code: "KeyS", isSave: true },
+  { key: "ы", code: "KeyS", isSave: true },
+  // The Dvorak layout.
+  { key: "s", code: "Semicolon", isSave: true },
+  { key: "o", code: "KeyS", isSave: false },
+])("recognizes Ctrl+S by its letter, or else by its position: %o", ({ isSave, ...init }) => {
+  expect(isCtrlLetter(new KeyboardEvent("keydown", { ...init, ctrlKey: true }), "s")).toBe(isSave);
+});
+
+it("keeps the keys of an input method from every handler", () => {
+  listenForShortcuts(() => ({}) as ViewState);
+  const field = document.body.appendChild(document.createElement("input"));
+  const handler = vi.fn<() => void>();
+  field.addEventListener("keydown", handler);
+  for (const init of [{ isComposing: true }, { keyCode: 229 }])
+    field.dispatchEvent(new KeyboardEvent("keydown", { key: "Enter", ...init }));
+  expect(handler).not.toHaveBeenCalled();
+  field.dispatchEvent(new KeyboardEvent("keydown", { key: "Enter" }));
+  expect(handler).toHaveBeenCalledOnce();
 });

@@ -13,6 +13,7 @@ import { ClockController } from "../../ui/clock";
 import { Dialog } from "../../ui/dialog";
 import type { EarlierValue } from "../../ui/editor_launcher";
 import { icon } from "../../ui/icons";
+import { isCtrlLetter } from "../../ui/key_name";
 import { renderSignInAgain } from "../../ui/sign_in_again";
 import { renderWriteWarning } from "../../ui/write_warning";
 import type { Services } from "../../ui/services";
@@ -143,8 +144,7 @@ export class EditorDialog extends Dialog {
   }
 
   private readonly handleKeyDown = (event: KeyboardEvent): void => {
-    const isSaveShortcut = event.key === "s" && (event.ctrlKey || event.metaKey) && !event.altKey;
-    if (!isSaveShortcut || event.isComposing) return;
+    if (!isCtrlLetter(event, "s")) return;
     event.preventDefault();
     // Holding the shortcut must not confirm a review that the user has not read.
     if (!event.repeat) void this.editor.saveWorkflow.handleSaveShortcut();
