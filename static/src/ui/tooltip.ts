@@ -9,7 +9,8 @@ const CONTROLS = "a[href], button, summary, label, [role=button], [role=tab], [r
 /**
  * The page's only tooltip. It shows the `data-tooltip` attribute of any element.
  *
- * It opens on hover, on keyboard focus, on a tap on plain text, and on a long press on a control.
+ * It opens on hover, on keyboard focus, on a tap on plain text, and on a long press on a control. With the
+ * attribute `data-tooltip-if-cut`, it opens only if the element is too narrow for its content.
  */
 @customElement("zs-tooltip")
 export class Tooltip extends HTMLElement {
@@ -78,6 +79,7 @@ export class Tooltip extends HTMLElement {
     if (!anchor || anchor.matches("details[open] > summary")) return;
     this.anchor = anchor;
     const open = (): void => {
+      if (anchor.hasAttribute("data-tooltip-if-cut") && !isCut(anchor as HTMLElement)) return;
       this.observer.observe(document.body, { subtree: true, childList: true, attributeFilter: ["data-tooltip"] });
       if (!anchor.hasAttribute("aria-describedby")) anchor.setAttribute("aria-describedby", this.id);
       this.toggleAttribute("open", true);
@@ -118,4 +120,13 @@ export class Tooltip extends HTMLElement {
 
 function findAnchor(target: EventTarget | null): Element | null {
   return target instanceof Element ? target.closest('[data-tooltip]:not([data-tooltip=""])') : null;
+}
+
+/** `scrollWidth` cannot tell, because a name that is truncated in the middle shrinks instead of overflowing. */
+function isCut(element: HTMLElement): boolean {
+  const { offsetWidth } = element;
+  element.style.minWidth = "max-content";
+  const isWider = element.offsetWidth > offsetWidth;
+  element.style.minWidth = "";
+  return isWider;
 }

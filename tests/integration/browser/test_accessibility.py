@@ -122,7 +122,7 @@ def test_sign_in_and_error_pages_are_accessible(open_page: OpenPage, demo: Demo)
 
 def open_create_dialog(page: Page) -> None:
     page.open(znode_url("/lab/election"))
-    page.button("Create child…").click()
+    page.button("New", exact=True).click()
 
 
 def open_delete_dialog(page: Page) -> None:

@@ -42,7 +42,8 @@ def test_long_dialog_keeps_buttons_in_viewport(operator: Page) -> None:
     operator.open(znode_url(ROOT_PATH))
     for width, height in ((1280, 720), (390, 600)):
         operator.tab.set_viewport_size({"width": width, "height": height})
-        operator.button("Create child").click()
+        operator.button("Actions", exact=True).click()
+        operator.find("[data-action=create]").click()
         dialog(operator).locator("summary").click()
         create_button = dialog(operator).get_by_role("button", name=re.compile("^Create"))
         expect(create_button).to_be_in_viewport(ratio=1)
@@ -57,7 +58,7 @@ def test_long_dialog_keeps_buttons_in_viewport(operator: Page) -> None:
 def test_error_is_shown_above_dialog_buttons(operator: Page) -> None:
     operator.tab.set_viewport_size({"width": 1280, "height": 720})
     operator.open(znode_url(ROOT_PATH))
-    operator.button("Create child").click()
+    operator.button("New", exact=True).click()
     dialog(operator).get_by_label("Name", exact=True).fill("large")
     dialog(operator).locator("summary").click()
     dialog(operator).get_by_role("button", name="file", exact=True).click()
@@ -80,7 +81,7 @@ def test_error_is_shown_above_dialog_buttons(operator: Page) -> None:
 def test_create_and_delete_znode_by_keyboard(operator: Page, demo: Demo) -> None:
     operator.open(znode_url(ROOT_PATH))
     tab = operator.tab
-    expect(operator.button("Create child")).to_be_visible()
+    expect(operator.button("Actions", exact=True)).to_be_visible()
     tab.keyboard.press("Shift+N")
     tab.keyboard.type("c_")
     dialog(operator).locator("summary").click()
@@ -133,7 +134,7 @@ def test_path_scoped_user_can_write_only_under_granted_path(open_page: OpenPage,
         expect(ann.find(".account-button")).to_have_accessible_name("ann, viewer")
         client.delete(f"{ROOT_PATH}x")
         ann.open(znode_url(ROOT_PATH))
-        ann.button("Create child").click()
+        ann.button("New", exact=True).click()
         dialog(ann).get_by_label("Name", exact=True).fill("anns")
         dialog(ann).get_by_role("button", name="Create").click()
         ann.find(".inspector .znode-edit", "Edit").click()

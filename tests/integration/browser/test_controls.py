@@ -120,7 +120,7 @@ def test_contenders_of_a_busy_lock_are_in_the_order_of_their_queue(page: Page, l
         .flatMap((row) => row.dataset.tooltip.match(/-lock-(\\d{10})/)?.[1] ?? [])"""
 
     def list_numbers() -> list[str]:
-        numbers: list[str] = page.find(".slot-tree [role=treeitem][data-tooltip]").evaluate_all(script)
+        numbers: list[str] = page.find(".slot-tree .row-name").evaluate_all(script)
         return numbers if len(numbers) >= 6 else []
 
     for _ in range(5):
@@ -153,6 +153,16 @@ def test_double_click_expands_the_folder_that_was_clicked(page: Page, x: int) ->
     expect(page.find(".znode-name")).to_have_text("/move")
     row.dblclick()
     expect(row).to_have_attribute("aria-expanded", "false")
+
+
+def test_row_has_a_tooltip_only_if_its_name_is_cut(page: Page) -> None:
+    page.open(znode_url(PROVIDER))
+    page.find(".row.selected .row-name").hover()
+    expect(page.find("#tooltip")).to_have_text(PROVIDER)
+    # The script's timer starts after the tooltip's and is longer, so the tooltip would have opened by then.
+    page.row("providers").locator(".row-name").hover()
+    page.tab.evaluate("new Promise((resolve) => setTimeout(resolve, 500))")
+    expect(page.find("#tooltip")).to_be_hidden()
 
 
 def test_type_ahead_keeps_the_letters(page: Page) -> None:
@@ -199,7 +209,7 @@ def test_main_button_of_share_copies_the_link_and_grants_nothing(page: Page) -> 
 
 def test_create_marks_broken_json_and_does_not_scroll(page: Page, client: KazooClient) -> None:
     dialog = page.find("dialog[open]")
-    page.open(znode_url("/")).button("Create child").click()
+    page.open(znode_url("/")).button("New", exact=True).click()
     dialog.get_by_label("Name", exact=True).fill("limits")
     dialog.get_by_label("Data", exact=True).fill('{"pool": 1,}')
     expect(dialog).to_contain_text("Line 1: Remove the comma")

@@ -61,7 +61,7 @@ def test_writes_and_live_updates_survive_loss_of_any_process(chromium: Browser, 
     for killed in ("nobody", *PROCESS_NAMES):
         if killed != "nobody":
             deployment.kill(killed)
-        ann.open(znode_url("/")).button("Create child").click()
+        ann.open(znode_url("/")).button("New", exact=True).click()
         dialog = ann.find("dialog[open]")
         dialog.get_by_label("Name", exact=True).fill(f"without-{killed}")
         dialog.get_by_role("button", name="Create").click()
@@ -155,7 +155,7 @@ def test_tasks_complete_while_processes_are_killed_continuously(chromium: Browse
     scenario_run = ann.find(".player, .scenario-bar", "Znode types")
 
     def create(name: str) -> bool:
-        click_until_registered(ann.open(znode_url("/")).button("Create child"))
+        click_until_registered(ann.open(znode_url("/")).button("New", exact=True))
         form.get_by_label("Name", exact=True).fill(name)
         return submit_form(ann, form, "Create")
 

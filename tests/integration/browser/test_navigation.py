@@ -40,7 +40,11 @@ def page(chromium: Browser, directory: Path, server: RunningEnsemble) -> Iterato
 def test_back_returns_from_a_listed_child_to_its_parent(page: Page) -> None:
     tab = page.open(znode_url(PARENT)).tab
     expect(page.find(".first-children li")).to_contain_text('{"host": "db1"}')
-    page.find(".first-children button").click()
+    with page.tab.context.expect_page() as opened:
+        page.find(".first-children a").click(modifiers=["ControlOrMeta"])
+    expect(opened.value.locator(".inspector")).to_contain_text("db1")
+    opened.value.close()
+    page.find(".first-children a").click()
     expect(tab).to_have_title(re.compile(r"^database.json · \S+ · Zooscope"))
     for key in ("ArrowUp", "ArrowUp", "ArrowDown"):
         tab.get_by_role("tree").press(key)

@@ -65,7 +65,7 @@ def test_writes_and_live_updates_work_through_nginx(chromium: Browser, links: di
     viewer.find(".nav a:visible", "Znodes").click()
     operator.tab.goto(links["operator"])
     operator.wait_until_live()
-    operator.open(znode_url("/")).button("Create child").click()
+    operator.open(znode_url("/")).button("New", exact=True).click()
     operator.find("dialog[open]").get_by_label("Name", exact=True).fill("through-nginx")
     operator.find("dialog[open]").get_by_role("button", name="Create").click()
     expect(viewer.row("/through-nginx")).to_be_visible()

@@ -260,7 +260,7 @@ export class ApplicationPage extends AppComponent {
           <span>${formatLayout(group)}</span>
         </h1>
         <p class="explanation">${renderStatusMessage(view, isRegistry ? omitMemberCount(group) : group)}</p>
-        ${renderAlertButton(this, suggestRule(group), group.name)}
+        ${renderAlertButton(this, suggestRule(group), { subject: group.name })}
       </header>
       <div class="application-page-columns">
         ${showsDiagram ? html`<section class="application-diagram" aria-label="Diagram"><zs-diagram></zs-diagram></section>` : nothing}

@@ -292,7 +292,7 @@ export class ProblemDetails extends AppComponent {
   private renderServiceAlertButton(): unknown {
     const { id, subject, subject_name: name } = this.problem;
     return id === `application:${subject}:no-instance`
-      ? renderAlertButton(this, suggestServiceRule(subject), name)
+      ? renderAlertButton(this, suggestServiceRule(subject), { subject: name })
       : nothing;
   }
 

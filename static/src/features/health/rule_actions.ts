@@ -23,10 +23,14 @@ export function suggestServiceRule(path: string): RuleConfig {
 }
 
 /** Renders "Alert me…", which starts a new rule from `template`. `subject` replaces the znode in its name. */
-export function renderAlertButton({ view, services }: AppComponent, template: RuleConfig, subject?: string): unknown {
+export function renderAlertButton(
+  { view, services }: AppComponent,
+  template: RuleConfig,
+  { subject, className = "btn-small" }: { subject?: string | undefined; className?: string },
+): unknown {
   if (!view.permissions.has("alerts.change") || view.playback) return nothing;
   const open = () => openRuleDialog(services, null, template, subject);
-  return html`<button type="button" class="btn-small" ?disabled=${view.connection.stale} @click=${open}>
+  return html`<button type="button" class=${className} ?disabled=${view.connection.stale} @click=${open}>
     Alert me…
   </button>`;
 }

@@ -6,7 +6,7 @@ import { parentOf } from "../../format/paths";
 import { parseSequentialName } from "../../format/sequential_names";
 import { formatPointInTime } from "../../format/times";
 import { renderTruncatedName } from "../../format/truncated_names";
-import { formatZnodeKind, REDACTED_MESSAGE } from "../../format/znode_labels";
+import { formatZnodeKind } from "../../format/znode_labels";
 import { OPEN_ELECTION } from "../../live/overview";
 import type { ChildRow, Preview, Previews } from "../../live/protocol";
 import { glyph, icon } from "../../ui/icons";
@@ -63,11 +63,10 @@ const PLACEHOLDER_CONTENT: RowContent = {
   template: html`<span class="placeholder-bar"></span><span class="visually-hidden">Not loaded yet</span>`,
 };
 
-/** Returns the markup, description and tooltip of the row for an existing znode. */
+/** Returns the markup and description of the row for an existing znode. */
 function znodeContent(row: ChildRow, details: RowDetails): RowContent {
   const { path, depth, isExpanded, changeSign, steps, leaderQualifier, cells } = details;
   const kind = row.unreadable ? "unreadable" : formatZnodeKind(row.kind, row.sequential);
-  const tooltip = [escapeInvisible(path), kind, row.redacted && REDACTED_MESSAGE].filter(Boolean).join(" · ");
   const facts = [
     kind,
     row.redacted && "data redacted",
@@ -81,10 +80,10 @@ function znodeContent(row: ChildRow, details: RowDetails): RowContent {
     ? html`<span class="row-expander" data-expander>${icon(isExpanded ? "i-down" : "i-right")}</span>`
     : nothing;
   const template = html`${changeSign ? html`<span class="row-change" aria-hidden="true">${changeSign}</span>` : nothing}${expander}
-    ${row.unreadable ? LOCK_ICON : glyph(row.kind, { sequential: row.sequential })}
-    <span class="row-name">${renderName(row.name, depth, row.sequential ?? false, tooltip)}</span>
-    ${cells ? renderCells(row, cells) : renderCompactInfo(row, steps, details.remark)}`;
-  return { template, tooltip, description: facts.filter(Boolean).join(", ") };
+  ${row.unreadable ? LOCK_ICON : glyph(row.kind, { sequential: row.sequential })}
+  ${renderName(row.name, path, depth, row.sequential ?? false)}
+  ${cells ? renderCells(row, cells) : renderCompactInfo(row, steps, details.remark)}`;
+  return { template, description: facts.filter(Boolean).join(", ") };
 }
 
 /** Renders the column headers. An ARIA tree has no columns, so screen readers skip them. */
@@ -143,7 +142,7 @@ export function tombstoneContent(tombstone: Tombstone, { path, depth, steps, rem
   const facts = ["deleted", owner, remark, formatSteps(steps)];
   const template = html`<span class="row-change" aria-hidden="true">−</span
     >${kind ? glyph(kind, { sequential: isSequential }) : html`<span class="glyph"></span>`}
-    <span class="row-name">${renderName(name, depth, isSequential, escapeInvisible(path))}</span>
+    ${renderName(name, path, depth, isSequential)}
     <span class="row-info">${remark || "deleted"}${steps.map((step) => renderStepMarker(step))}</span>`;
   const description = facts.filter(Boolean).join(", ");
   if (!remark) return { template, description };
@@ -151,11 +150,14 @@ export function tombstoneContent(tombstone: Tombstone, { path, depth, steps, rem
 }
 
 /** Renders a znode's name. A name with invisible characters is not truncated, so that its escapes stay visible. */
-function renderName(name: string, depth: number, isSequential: boolean, tooltip: string): TemplateResult {
+function renderName(name: string, path: string, depth: number, isSequential: boolean): TemplateResult {
   // The children of the root are shown with a leading slash.
   const text = decodeUrlName(depth === 1 ? `/${name}` : name);
-  if (isSequential || escapeInvisible(text) !== text) return renderZnodeName(text, { sequential: isSequential });
-  return renderTruncatedName(text, NO_SIBLING_NAMES, tooltip);
+  const content =
+    isSequential || escapeInvisible(text) !== text
+      ? renderZnodeName(text, { sequential: isSequential })
+      : renderTruncatedName(text, NO_SIBLING_NAMES, "");
+  return html`<span class="row-name" data-tooltip=${escapeInvisible(path)} data-tooltip-if-cut>${content}</span>`;
 }
 
 /** Renders the most relevant fact about a znode: its owner, its child count or its size. */

@@ -8,7 +8,7 @@ import { formatPrefixes, type PathPermissions } from "../../live/permissions";
 import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
 import { glyph, icon } from "../../ui/icons";
-import { type ActionTarget, getZnodeAction } from "./actions";
+import type { ActionTarget } from "./actions";
 import type { ActionMenuItem, ActionMenuState, ZnodeActions } from "./znode_actions";
 import "./action_menu.css";
 
@@ -124,7 +124,7 @@ function findNextByInitial(buttons: readonly HTMLElement[], index: number, initi
   return candidates.find((button) => button.textContent.trim().toLowerCase().startsWith(initial.toLowerCase()));
 }
 
-/** The buttons below a znode's name: "Create child" and the action menu. */
+/** The button beside a znode's name that opens the action menu, and the reason for any restriction. */
 @customElement("zs-znode-action-bar")
 export class ZnodeActionBar extends AppComponent {
   @property({ attribute: false }) target!: ActionTarget;
@@ -148,7 +148,6 @@ export class ZnodeActionBar extends AppComponent {
     const openMenu = (event: Event): void =>
       znodeActions.openMenuBelow(event.currentTarget as HTMLElement, [target], this.view);
     return html`<div class="action-bar">
-      ${this.renderCreateButton()}
       <button
         type="button"
         class="btn-quiet"
@@ -160,17 +159,6 @@ export class ZnodeActionBar extends AppComponent {
       </button>
       ${restrictionNote}
     </div>`;
-  }
-
-  private renderCreateButton(): TemplateResult | typeof nothing {
-    const { target } = this;
-    const { znodeActions } = this.services;
-    if (!znodeActions.isAvailable("create", target.path)) return nothing;
-    if (getZnodeAction("create").getDisabledReason(target, this.services.permissions.paths)) return nothing;
-    const create = (): void => znodeActions.run("create", [target], this.view);
-    return html`<button type="button" class="btn-quiet" ?disabled=${this.view.connection.stale} @click=${create}>
-      ${icon("i-plus")}Create child…
-    </button>`;
   }
 }
 

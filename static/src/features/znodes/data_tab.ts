@@ -180,7 +180,7 @@ export class DataTab extends AppComponent {
     const edit = (): void => znodeActions.run("edit", target ? [target] : [], this.view);
     return html`<button
       type="button"
-      class="btn-quiet znode-edit"
+      class="btn-main znode-edit"
       ?disabled=${this.view.connection.stale}
       @click=${edit}
     >

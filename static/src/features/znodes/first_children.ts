@@ -1,5 +1,6 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
+import { clusterUrl } from "../../api/urls";
 import { escapeInvisible } from "../../format/names";
 import { formatBytes, pluralize } from "../../format/numbers";
 import { joinPath } from "../../format/paths";
@@ -10,6 +11,7 @@ import { childrenTopic } from "../../live/topics";
 import { AppComponent } from "../../ui/app_component";
 import { IntervalController } from "../../ui/clock";
 import { errorNote } from "../../ui/form";
+import { onPlainClick } from "../../ui/links";
 import { TopicController } from "../../ui/topic_controller";
 
 const MAX_ROWS = 20;
@@ -69,11 +71,15 @@ export class FirstChildren extends AppComponent {
     if (unreadable || redacted) value = html`<i>${unreadable ? "unreadable" : "redacted"}</i>`;
     else if (size) value = preview ? escapeInvisible(preview.text) : html`<i>${formatBytes(size)}</i>`;
     const open = (): void => {
-      // The button is about to disappear, and would take the focus with it.
+      // The link is about to disappear, and would take the focus with it.
       this.closest(".znode-pane")?.querySelector("h2")?.focus();
       this.services.znodeSelection.clear();
       this.services.navigation.showZnode(path);
     };
-    return html`<li><button class="link" @click=${open}>${renderTruncatedName(name)}</button><bdi>${value}</bdi></li>`;
+    const { playback, now } = this.view;
+    const url = clusterUrl(`/znodes?znode=${encodeURIComponent(path)}${playback ? `&at=${Math.ceil(now)}` : ""}`);
+    return html`<li>
+      <a class="link" href=${url} @click=${onPlainClick(open)}>${renderTruncatedName(name)}</a><bdi>${value}</bdi>
+    </li>`;
   };
 }

@@ -122,7 +122,8 @@ export class ZnodePane extends AppComponent {
     return html`<section class="znode-pane ${this.isDeleted ? "past" : ""}" aria-label="Znode ${escapeInvisible(path)}">
       <header class="znode-header">
         <div class="znode-path">${this.renderBreadcrumbs()}${this.renderHeading()}</div>
-        ${keyed(path, copyButton)} ${this.topic.value ? renderAlertButton(this, this.suggestRule()) : nothing}
+        ${keyed(path, copyButton)}
+        ${this.topic.value ? renderAlertButton(this, this.suggestRule(), { className: "btn-text" }) : nothing}
         ${target ? html`<zs-znode-action-bar .target=${target}></zs-znode-action-bar>` : nothing}
       </header>
       <zs-subject-problems kind="znode" .subject=${path}></zs-subject-problems>
