@@ -384,6 +384,10 @@ def edit(znode: Znode) -> None:
 
 
 def _read_input(value: str | None, file: BinaryIO | None, *, allow_empty: bool) -> bytes:
+    if value == "-":
+        raise click.UsageError(
+            "VALUE cannot be '-'. To read the data from stdin, use --file -. To write a hyphen, pipe it in that way."
+        )
     if file is None:
         return os.fsencode(value or "")
     data = file.read()

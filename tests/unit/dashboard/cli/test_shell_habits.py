@@ -37,3 +37,9 @@ def test_history_of_a_folder_names_recursive(run: Run, path: str, size: int, is_
     change |= {"id": "1", "kind": "created", "path": path, "at": 1}
     result = run(f"history {path}", history=[change], znodes={"stat": {"children": 2, "data_length": size}})
     assert ("--recursive" in result.stderr) == is_named
+
+
+@pytest.mark.parametrize("command", ["set /a - --yes", "create /a -"])
+def test_hyphen_is_refused_as_a_value(run: Run, command: str) -> None:
+    result = run(command)
+    assert (result.exit_code, "--file -" in result.stderr) == (2, True)
