@@ -135,6 +135,7 @@ class Location(click.ParamType[Znode | ExportFile]):
     """Parse ``[CLUSTER:]/PATH``, and optionally ``file:NAME``. The cluster defaults to that of ``--cluster``.
 
     A trailing slash is removed, unless the command's eager option ``--sequential`` makes it the prefix of a name.
+    It is refused in the argument ``destination``, where it could also mean "into".
     """
 
     name = "location"
@@ -149,8 +150,11 @@ class Location(click.ParamType[Znode | ExportFile]):
         if match is None:
             forms = "/PATH, CLUSTER:/PATH or file:NAME" if self._allows_file else "/PATH or CLUSTER:/PATH"
             self.fail(f"{value!r} must have the form {forms}.", param, ctx)
-        # Completion adds a trailing slash, but so does an unset variable, as in /apps/$NAME.
         path = match[2]
+        is_destination = param is not None and param.name == "destination"
+        if ctx and not ctx.resilient_parsing and is_destination and path != "/" and path.endswith("/"):
+            self.fail(_explain_final_slash(value, ctx.params.get("source") or ctx.params.get("znode")), param, ctx)
+        # Completion adds a trailing slash, but so does an unset variable, as in /apps/$NAME.
         if ctx and not ctx.resilient_parsing and get_flags(ctx).yes and path.endswith("/"):
             message = f"{value!r} ends with a slash, which --yes does not allow. Is a variable unset?"
             if path != "/":
@@ -177,6 +181,14 @@ class Location(click.ParamType[Znode | ExportFile]):
             if znode["path"] != path and _SHELL_SAFE.fullmatch(znode["path"])
             for suffix in (("", "/") if znode["children"] else ("",))
         ]
+
+
+def _explain_final_slash(destination: str, source: object) -> str:
+    name = source.path.rpartition("/")[2] if isinstance(source, Znode) else ""
+    return (
+        f"{destination!r} ends with a slash, which is ambiguous. Write {destination + (name or 'NAME')!r} to put the "
+        f"source into that znode, or {destination.removesuffix('/')!r} to write to that znode itself."
+    )
 
 
 znode = click.argument("znode", type=Location(), metavar="PATH")

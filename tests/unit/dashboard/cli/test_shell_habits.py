@@ -43,3 +43,11 @@ def test_history_of_a_folder_names_recursive(run: Run, path: str, size: int, is_
 def test_hyphen_is_refused_as_a_value(run: Run, command: str) -> None:
     result = run(command)
     assert (result.exit_code, "--file -" in result.stderr) == (2, True)
+
+
+@pytest.mark.parametrize("command", ["cp", "mv", "cp --yes"])
+def test_destination_with_a_final_slash_is_refused_with_both_meanings(run: Run, command: str) -> None:
+    result = run(f"{command} /a/f prod:/b/")
+    assert result.exit_code == 2
+    assert "'prod:/b/f'" in result.stderr
+    assert "'prod:/b'" in result.stderr
