@@ -63,6 +63,9 @@ STAT_LABELS = {
     "children": "numChildren",
 }
 
+# A comma that is followed by a scheme and an ID. Other commas belong to an ID, as in x509:CN=app,O=Corp:r.
+_ACL_SEPARATOR = re.compile(r"(?<!\\), *(?=[\w.-]+:(?![cdrwa]+(?:,|$)))")
+
 _CONTROL_CHARACTERS = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]")
 
 
@@ -200,8 +203,9 @@ def show_stat(znode: Znode) -> None:
 
 def parse_acl(text: str) -> list[Json]:
     """Parse zkCli's notation, SCHEME:ID:PERMISSIONS separated by commas, or raise `ValueError`."""
-    matches = [re.fullmatch(r"([^:]+):(.*):([cdrwa]+)", entry) for entry in text.split(",")]
-    if not all(matches):
+    matches = [re.fullmatch(r"([^:]+):(.*):([cdrwa]+)", entry) for entry in _ACL_SEPARATOR.split(text)]
+    # An ID that contains permissions and a comma has swallowed a malformed entry.
+    if not all(match and not re.search(r":[cdrwa]+,", match[2]) for match in matches):
         # The text is not quoted, because it can contain a password.
         raise ValueError("Each entry must be SCHEME:ID:PERMISSIONS, such as world:anyone:r or ip:10.0.0.0/8:cdrwa.")
     return [{"scheme": match[1], "id": match[2], "perms": match[3]} for match in matches if match]

@@ -9,6 +9,8 @@ from click.testing import CliRunner, Result
 
 from dashboard.cli.api import Api, Json
 from dashboard.cli.main import zooscope
+from dashboard.cli.output import format_acl
+from dashboard.cli.znodes import parse_acl
 
 CLUSTER = {"name": "prod", "title": "", "health": "healthy", "summary": "", "problems": [], "connection": "live"}
 
@@ -51,3 +53,18 @@ def test_destination_with_a_final_slash_is_refused_with_both_meanings(run: Run, 
     assert result.exit_code == 2
     assert "'prod:/b/f'" in result.stderr
     assert "'prod:/b'" in result.stderr
+
+
+@pytest.mark.parametrize(
+    "name", ["CN=app,OU=ops,O=Corp", "CN=a, O=Corp", r"CN=a\,b:x,O=d", "app,ops", "CN=spiffe://a/b,O=c"]
+)
+def test_acl_set_accepts_what_acl_get_prints(name: str) -> None:
+    entries = [("x509", name, "cdrwa"), ("ip", "::1", "r"), ("auth", "", "a"), ("sasl", "ad", "r"), ("x509", name, "r")]
+    acl = [dict(zip(("scheme", "id", "perms"), entry, strict=True)) for entry in entries]
+    assert parse_acl(format_acl(acl)) == acl
+
+
+@pytest.mark.parametrize("text", ["sasl:bob,sasl:ann:r", "sasl:bob:rx,sasl:ann:r", "sasl:bob:r,ann:r", "sasl:bob:r,"])
+def test_malformed_acl_entry_does_not_become_part_of_an_id(text: str) -> None:
+    with pytest.raises(ValueError, match="SCHEME:ID:PERMISSIONS"):
+        parse_acl(text)
