@@ -57,7 +57,7 @@ def accept(znode: Znode, file: Path | None, no_export: bool) -> None:
     trailer = _export(znode, file)
     saved = f"Saved {format_count(trailer['znodes'], 'znode')} from before the loss to {file}"
     location = f"{znode.cluster}:" * bool(znode.cluster) + ("/." if znode.path == "/" else znode.path)
-    command = shlex.join([CLI_COMMAND, "cp", f"file:{file}", location])
+    command = f"{CLI_COMMAND} cp " + shlex.join([f"file:{file}", location])
     # This follows the export, because a restart can discard the last known state.
     if obstacle := _find_obstacle(znode.path, me["protected"], loss["evidence"]):
         raise click.ClickException(

@@ -383,7 +383,7 @@ def edit(znode: Znode) -> None:
             shutil.rmtree(directory)
         else:
             location = f"{api.cluster}:{znode.path}" if api.cluster else znode.path
-            command = shlex.join([CLI_COMMAND, "set", location, "--file", str(file)])
+            command = f"{CLI_COMMAND} {shlex.join(['set', location, '--file', str(file)])}"
             note(f"Your edit was kept. To compare it with the current data and write it, run: {command}")
 
 

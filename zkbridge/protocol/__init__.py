@@ -6,7 +6,22 @@ The web process imports only this package, `zkbridge.common` and the modules in 
 topics. Most other modules hold the messages of the feature that they are named after.
 """
 
+import os
+import shlex
+import shutil
 import sys
 
-# The command that error messages tell the user to run. In a source checkout, the executable is in .venv.
-CLI_COMMAND = ".venv/bin/zooscope" if sys.prefix.endswith("/.venv") else "zooscope"
+
+def find_cli_command(python: str) -> str:
+    """Return the shortest shell word that runs the ``zooscope`` that is installed beside this interpreter."""
+    program = os.path.join(os.path.dirname(python), "zooscope")
+    if not os.path.exists(program):
+        return "zooscope"
+    for command in ("zooscope", ".venv/bin/zooscope"):
+        if (found := shutil.which(command)) and os.path.samefile(found, program):
+            return command
+    return shlex.quote(program)
+
+
+# The command that messages tell the user to run. It is already quoted for a shell.
+CLI_COMMAND = find_cli_command(sys.executable)

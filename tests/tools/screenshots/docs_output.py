@@ -15,7 +15,6 @@ from pathlib import Path
 
 from tests import ROOT
 from tests.support.cli import Client
-from zkbridge.protocol import CLI_COMMAND
 
 CONSOLE_BLOCK = re.compile(r"^(?P<indent> *)```console\n(?P<body>.*?)^ *```$", re.MULTILINE | re.DOTALL)
 MAX_LINES = 24
@@ -63,7 +62,7 @@ def update_pages(client: Client, directory: Path, stand_ins: Mapping[str, str]) 
     def run(command: str) -> str:
         for shown, real in stand_ins.items():
             command = command.replace(shown, real)
-        output = run_on_terminal(command, directory, environment).replace(CLI_COMMAND, "zooscope")
+        output = run_on_terminal(command, directory, environment)
         for shown, real in stand_ins.items():
             # Two spaces end a table's cell, which must keep its width.
             output = output.replace(f"  {real}  ", f"  {shown.ljust(len(real))}  ").replace(real, shown)

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Callable
+from pathlib import Path
 
 import pytest
 from click.testing import CliRunner, Result
@@ -11,6 +13,7 @@ from dashboard.cli.api import Api, Json
 from dashboard.cli.main import zooscope
 from dashboard.cli.output import format_acl
 from dashboard.cli.znodes import parse_acl
+from zkbridge.protocol import find_cli_command
 
 CLUSTER = {"name": "prod", "title": "", "health": "healthy", "summary": "", "problems": [], "connection": "live"}
 
@@ -68,3 +71,17 @@ def test_acl_set_accepts_what_acl_get_prints(name: str) -> None:
 def test_malformed_acl_entry_does_not_become_part_of_an_id(text: str) -> None:
     with pytest.raises(ValueError, match="SCHEME:ID:PERMISSIONS"):
         parse_acl(text)
+
+
+def test_printed_command_runs_from_the_current_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    programs = tmp_path / "my clone/.venv/bin"
+    programs.mkdir(parents=True)
+    (programs / "zooscope").touch(0o755)
+    python = str(programs / "python")
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.chdir(tmp_path)
+    assert shlex.split(find_cli_command(python)) == [str(programs / "zooscope")]
+    monkeypatch.chdir("my clone")
+    assert find_cli_command(python) == ".venv/bin/zooscope"
+    monkeypatch.setenv("PATH", str(programs))
+    assert find_cli_command(python) == "zooscope"
