@@ -40,8 +40,9 @@ APPLICATION_NOTE = "ZooKeeper does not show whether an application works. See 'z
 def status(application: str | None, table: str | None, terms: str | None, fail_on: str) -> int:
     """Show the quorum, the servers, the applications and the active problems.
 
-    APPLICATION is a type, name or path, and adds that application's table. The exit status is 1 if the status is
-    --fail-on or worse, 2 if it is unknown, and otherwise 0. In on-demand mode, it describes only the servers.
+    APPLICATION is a type, name or path, and shows only that application, with its table. The exit status is 1 if the
+    cluster's status is --fail-on or worse, 2 if it is unknown, and otherwise 0. In on-demand mode, it
+    describes only the servers.
     """
     if (table or terms) and not application:
         raise click.UsageError("--table and --filter require an application.")
@@ -49,17 +50,14 @@ def status(application: str | None, table: str | None, terms: str | None, fail_o
     overview = api.get("/overview")
     result = {"cluster": overview["cluster"], "servers": overview["servers"], "applications": _list_applications(api)}
     if application and result["applications"] is not None:
-        result["table"] = _read_table(api, _select(result["applications"], application), table, terms)
+        result["applications"] = [_select(result["applications"], application)]
+        result["table"] = _read_table(api, result["applications"][0], table, terms)
     if is_json():
         write_json(result)
+    elif "table" in result:
+        _write_application(result["cluster"], result["applications"][0], result["table"])
     else:
         _write_cluster(result["cluster"], result["servers"], result["applications"])
-        if application and result["applications"] is not None:
-            write("")
-            write(_select(result["applications"], application)["message"])
-            write(APPLICATION_NOTE)
-        if result.get("table"):
-            _write_table(result["table"])
     warn_if_behind(result["cluster"])
     if not options.get_flags().cluster:
         _note_other_clusters(api, result["cluster"]["name"])
@@ -126,6 +124,15 @@ def _read_table(api: Api, application: Json, table_id: str | None, terms: str | 
     if warning := page.get("warning"):
         note(warning)
     return page | {"rows": rows}
+
+
+def _write_application(cluster: Json, application: Json, table: Json | None) -> None:
+    [[name, path, state, *_]] = build_application_rows([application])
+    write(f"{name} at {path}: {state}", application["message"], APPLICATION_NOTE)
+    if table:
+        _write_table(table)
+    if cluster["health"] != "healthy":  # This explains the exit status.
+        note("", f"The cluster's status is {cluster['health']}. {cluster['summary']}")
 
 
 def _write_cluster(cluster: Json, servers: list[Json], applications: list[Json] | None) -> None:

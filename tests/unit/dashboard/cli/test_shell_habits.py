@@ -85,3 +85,12 @@ def test_printed_command_runs_from_the_current_directory(tmp_path: Path, monkeyp
     assert find_cli_command(python) == ".venv/bin/zooscope"
     monkeypatch.setenv("PATH", str(programs))
     assert find_cli_command(python) == "zooscope"
+
+
+def test_status_of_an_application_prints_no_other(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+    facts = {"application": "Lock", "state": "detected", "is_unconfirmed": False, "leader": "a", "members": ["a"]}
+    facts |= {"has_tables": False, "member_count": 1, "message": "It is held."}
+    applications = [facts | {"name": name, "path": f"/{name}"} for name in ("payments", "orders")]
+    monkeypatch.setattr("dashboard.cli.status._list_applications", lambda api: applications)
+    output = run("status payments").stdout
+    assert [word in output for word in ("/payments", "/orders", "Quorum")] == [True, False, False]
