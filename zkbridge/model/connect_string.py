@@ -1,7 +1,7 @@
 """Parse connect strings such as ``host:port,[::1]:port/chroot``.
 
 Like ZooKeeper's own clients, the parser ignores extra commas. It also allows the chroot to be repeated after each
-server.
+server, and the full-width comma and colon that Chinese and Japanese input methods type.
 """
 
 from __future__ import annotations
@@ -77,8 +77,10 @@ def parse_connect_string(connect: str) -> ConnectString:
     """
     if "://" in connect:
         raise ConnectStringError("A connect string is not a URL. Remove the scheme, such as zk://.")
-    parts = [part.strip().partition("/") for part in connect.split(",") if part.strip()]
-    servers = tuple(_parse_address(name) for name, _, _ in parts if name)
+    parts = [
+        part.strip().partition("/") for part in connect.replace("\N{FULLWIDTH COMMA}", ",").split(",") if part.strip()
+    ]
+    servers = tuple(_parse_address(name.replace("\N{FULLWIDTH COLON}", ":")) for name, _, _ in parts if name)
     if not servers:
         raise ConnectStringError("The connect string names no server.")
     chroots = [(slash + rest).rstrip("/") for _, slash, rest in parts]

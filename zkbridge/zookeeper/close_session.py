@@ -22,7 +22,7 @@ from zkbridge.zookeeper.capability_probe import ClickHouseKeeperError, detect_ca
 from zkbridge.zookeeper.connection import ConnectionLostError, WireConnection
 from zkbridge.zookeeper.errors import CONNECTION_LOSS, format_error_code
 from zkbridge.zookeeper.requests import CloseSession, GetEphemerals, Sync
-from zkbridge.zookeeper.tls import TlsContext
+from zkbridge.zookeeper.tls import TlsContext, get_tls_options
 
 # The timeout of each step: connecting, attaching to the session, logging in, and listing ephemeral znodes.
 STEP_TIMEOUT_SECONDS = 1.5
@@ -108,7 +108,7 @@ async def close_other_session(
 
 
 async def _connect(connection: WireConnection, host: str, port: int, tls: TlsContext | None) -> None:
-    tls_options: dict[str, Any] = {} if tls is None else {"ssl": tls.context, "server_hostname": host}
+    tls_options = get_tls_options(tls, host)
     try:
         async with asyncio.timeout(STEP_TIMEOUT_SECONDS):
             await asyncio.get_running_loop().create_connection(lambda: connection, host, port, **tls_options)

@@ -18,7 +18,7 @@ from zkbridge.protocol.status import ACCEPT_HINT, ELECTION_HINT, SEPARATE_INSTAL
 from zkbridge.zookeeper import tls
 from zkbridge.zookeeper.four_letter_words import KEEPER_BANNER, ZOOKEEPER_BANNER, FourLetterWordError
 from zkbridge.zookeeper.srvr import SrvrReply, query_srvr
-from zkbridge.zookeeper.tls import TlsContext
+from zkbridge.zookeeper.tls import TlsContext, get_tls_options
 
 DiagnosisCode = Literal[
     "auth-refused",
@@ -315,7 +315,7 @@ async def _read_tls_alert(failure: NoSessionGranted, tls_context: TlsContext) ->
     try:
         async with asyncio.timeout(PROBE_TIMEOUT_SECONDS):
             reader, writer = await asyncio.open_connection(
-                failure.address, failure.port, ssl=tls_context.context, server_hostname=failure.host
+                failure.address, failure.port, **get_tls_options(tls_context, failure.host)
             )
             await reader.read(1)
     except (OSError, TimeoutError) as error:

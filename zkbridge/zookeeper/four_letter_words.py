@@ -7,11 +7,11 @@ import re
 import time
 from collections import Counter
 from collections.abc import Callable
-from typing import Any, Literal
+from typing import Literal
 
 from zkbridge.zookeeper.poll_cost import PollCost
 from zkbridge.zookeeper.poll_deadlines import get_slowdown, progress_timeout, record_round_trip
-from zkbridge.zookeeper.tls import TlsContext
+from zkbridge.zookeeper.tls import TlsContext, get_tls_options
 
 # The first words of a reply to srvr (ZooKeeper's StatCommand, Keeper's ServerStatCommand).
 ZOOKEEPER_BANNER = b"Zookeeper version"
@@ -77,7 +77,7 @@ async def send_word(
     """
     response = bytearray()
     writer: asyncio.StreamWriter | None = None
-    options: dict[str, Any] = {} if tls is None else {"ssl": tls.context, "server_hostname": server_hostname or host}
+    options = get_tls_options(tls, server_hostname or host)
     timeout_seconds *= get_slowdown(server_hostname or host, port)
     try:
         async with progress_timeout(timeout_seconds) as deadline:

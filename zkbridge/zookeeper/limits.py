@@ -10,13 +10,12 @@ from __future__ import annotations
 
 import asyncio
 import time
-from typing import Any
 
 from kazoo.protocol.serialization import Connect
 
 from zkbridge.model.observations import WatchEvent
 from zkbridge.zookeeper.connection import ConnectionLostError, WireConnection
-from zkbridge.zookeeper.tls import TlsContext
+from zkbridge.zookeeper.tls import TlsContext, get_tls_options
 
 UNUSED_SESSION_ID = 1  # Servers never issue this id.
 
@@ -40,7 +39,7 @@ async def accepts_request_size(
 
 async def _responds_to_size(host: str, port: int, length: int, tls: TlsContext | None) -> bool:
     connection = WireConnection(_now_ms, _ignore_event)
-    tls_options: dict[str, Any] = {} if tls is None else {"ssl": tls.context, "server_hostname": host}
+    tls_options = get_tls_options(tls, host)
     await asyncio.get_running_loop().create_connection(lambda: connection, host, port, **tls_options)
     try:
         padding = bytes(max(0, length - MIN_CONNECT_BYTES))

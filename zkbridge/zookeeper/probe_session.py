@@ -18,7 +18,7 @@ from zkbridge.zookeeper.errors import CONNECTION_LOSS
 from zkbridge.zookeeper.multi_read import send_with_retries
 from zkbridge.zookeeper.poll_deadlines import get_slowdown
 from zkbridge.zookeeper.requests import CloseSession, Sync, ZooKeeperRequest
-from zkbridge.zookeeper.tls import TlsContext
+from zkbridge.zookeeper.tls import TlsContext, get_tls_options
 
 # The timeout is short, so that the session expires soon if its close request is lost.
 SESSION_TIMEOUT_MS = 4_000
@@ -60,7 +60,7 @@ async def connect(
     """
     connection = WireConnection(lambda: time.time() * 1000, lambda event: None)
     transport: asyncio.BaseTransport | None = None
-    options: dict[str, Any] = {} if tls is None else {"ssl": tls.context, "server_hostname": host}
+    options = get_tls_options(tls, host)
     try:
         async with asyncio.timeout(timeout_seconds):
             transport, _ = await asyncio.get_running_loop().create_connection(

@@ -50,7 +50,7 @@ from zkbridge.zookeeper.probe_session import close_session
 from zkbridge.zookeeper.requests import CONFIG_PATH, AddWatch, CloseSession, ExistsRequest, MultiRead, ZooKeeperRequest
 from zkbridge.zookeeper.srvr import any_server_accepts_writes
 from zkbridge.zookeeper.timers import aligned_delay
-from zkbridge.zookeeper.tls import TlsContext
+from zkbridge.zookeeper.tls import TlsContext, get_tls_options
 
 log = logging.getLogger(__name__)
 
@@ -434,9 +434,7 @@ class Session:
         """
         connection = WireConnection(self._clock, self._dispatch_event, self.traffic)
         loop = asyncio.get_running_loop()
-        tls_options: dict[str, Any] = {}
-        if self._tls is not None:
-            tls_options = {"ssl": self._tls.context, "server_hostname": host}
+        tls_options = get_tls_options(self._tls, host)
         try:
             async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
                 await loop.create_connection(lambda: connection, address, port, **tls_options)

@@ -107,6 +107,14 @@ class TlsContext:
         return versions
 
 
+def get_tls_options(tls: TlsContext | None, host: str) -> dict[str, Any]:
+    """Return the arguments with which asyncio connects to ``host`` over TLS, or none without ``tls``.
+
+    An absolute name, such as ``zk.default.svc.cluster.local.``, has a final dot in DNS but not in its certificate.
+    """
+    return {} if tls is None else {"ssl": tls.context, "server_hostname": host.removesuffix(".")}
+
+
 def _explain_certificate_error(error: ssl.SSLCertVerificationError) -> tuple[TlsErrorCode, str]:
     if error.verify_code == _EXPIRED:
         return "certificate-expired", "the server's certificate has expired"

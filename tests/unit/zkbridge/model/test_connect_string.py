@@ -126,3 +126,7 @@ def test_servers_sharing_a_host_get_no_admin_port() -> None:
 def test_semicolon_separator_is_not_mistaken_for_ipv6() -> None:
     with pytest.raises(ConnectStringError, match="Separate servers with commas"):
         parse_connect_string("zk1:2181;zk2:2181")
+
+
+def test_full_width_comma_and_colon_are_accepted() -> None:
+    assert parse_connect_string("zk1:2181\uff0czk2\uff1a2182/a\uff1ab").normalized == "zk1:2181,zk2:2182/a\uff1ab"

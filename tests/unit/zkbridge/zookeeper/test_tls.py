@@ -32,6 +32,7 @@ from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.observations import Member
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.zookeeper.errors import NO_NODE
+from zkbridge.zookeeper.four_letter_words import send_word
 from zkbridge.zookeeper.probes import ServerProbes
 from zkbridge.zookeeper.secret_files import SettingError
 from zkbridge.zookeeper.session import Session
@@ -105,6 +106,12 @@ async def test_trusted_server_is_accepted(authority: CertificateAuthority) -> No
             async with connected_session(f"{host}:{port}", Tls(str(authority.ca))) as session:
                 assert session.connected, session.error
                 assert session.uses_tls, session.error
+
+
+async def test_host_name_may_end_in_a_dot(authority: CertificateAuthority) -> None:
+    tls = TlsContext(Tls(str(authority.ca)))
+    with tls_alert_server(authority.server_context("zk.example.org")) as port:
+        assert await send_word("127.0.0.1", port, b"srvr", 20, 10_000, tls=tls, server_hostname="zk.example.org.")
 
 
 @pytest.mark.parametrize("allows_tls13", [True, False])
