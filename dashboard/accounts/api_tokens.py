@@ -176,6 +176,11 @@ def authenticate(secret: str) -> ApiToken | None:
     return token
 
 
+def is_metrics_only(token: ApiToken) -> bool:
+    """Return whether this is a scraper's token. Unlike all other tokens, it cannot read the tree."""
+    return set(token.scopes) == {"metrics.read"}
+
+
 def active_tokens(user: SignedInUser) -> QuerySet[ApiToken]:
     return ApiToken.objects.filter(user=user.pk, revoked_at=None, expires_at__gt=timezone.now())
 

@@ -26,7 +26,7 @@ async def authenticate(request: HttpRequest, secret: str) -> User:
     Only invalid tokens are rate-limited; a valid token is always accepted.
 
     Raises:
-        RequestError: The token is invalid.
+        RequestError: The token is invalid, or it works only at /metrics.
     """
     token = await sync_to_async(api_tokens.authenticate)(secret)
     address = request.META.get("REMOTE_ADDR") or ""
@@ -36,6 +36,8 @@ async def authenticate(request: HttpRequest, secret: str) -> User:
         if wait_seconds:
             raise RequestError(errors.make_error("rate-limited"), math.ceil(wait_seconds))
         raise RequestError(_INVALID_TOKEN)
+    if api_tokens.is_metrics_only(token) and request.path_info != "/metrics":
+        raise RequestError(_METRICS_ONLY)
     return permissions.bind_cluster(
         token.user,
         clusters.get_cluster(request),
@@ -54,4 +56,9 @@ _INVALID_TOKEN = errors.make_error(
     "not-authenticated",
     "Invalid API token. It may have expired or been revoked, or its user may be deactivated.",
     "Create a new token at /tokens.",
+)
+_METRICS_ONLY = errors.make_error(
+    "not-permitted",
+    "This token works only at /metrics, because its only scope is metrics.read.",
+    "Create another token at /tokens.",
 )

@@ -106,7 +106,12 @@ async def tokens_view(
         else:
             if fields["form_id"]:
                 await request.session.aset(USED_FORMS_SESSION_KEY, [*used_forms, fields["form_id"]][-MAX_USED_FORMS:])
-            context = {"form": TokenForm(user), "new_token": token, "secret": secret}
+            context = {
+                "form": TokenForm(user),
+                "new_token": token,
+                "secret": secret,
+                "is_metrics_only": api_tokens.is_metrics_only(token),
+            }
             return await _render_page(request, user, cluster_permissions, context)
     return await _render_page(request, user, cluster_permissions, {"form": form}, 400)
 

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+import requests
 from kazoo.client import KazooClient
 from kazoo.security import make_digest_acl
 from playwright.sync_api import Browser, expect
@@ -205,6 +206,17 @@ def test_main_button_of_share_copies_the_link_and_grants_nothing(page: Page) -> 
     expect(page.button("Copied")).to_be_visible()
     assert page.tab.evaluate("navigator.clipboard.readText()") == page.tab.url
     assert not page.request("GET", "/api/invite").value["url"]
+
+
+def test_token_for_prometheus_reads_only_the_metrics_of_a_named_cluster(page: Page) -> None:
+    page.open("/znodes").open_settings("Tokens")
+    page.fill({"Name": "scraper"})
+    page.tab.get_by_role("radio", name="Prometheus").check()
+    page.button("Create token").click()
+    headers = {"Authorization": f"Bearer {page.find('#secret').inner_text()}"}
+    [name] = page.request("GET", "/api/clusters/titles").value
+    for path, status in (("metrics", 200), ("api/data?path=/app", 403)):
+        assert requests.get(f"{page.origin}/c/{name}/{path}", headers=headers, timeout=60).status_code == status
 
 
 def test_create_marks_broken_json_and_does_not_scroll(page: Page, client: KazooClient) -> None:

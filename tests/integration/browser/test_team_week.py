@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 import subprocess
 from contextlib import ExitStack
@@ -267,8 +266,10 @@ def use_a_token(week: Week) -> None:
     submit(bob, "Create token")
     check_accessibility(bob)
     token = bob.find("#secret").inner_text()
-    output = subprocess.check_output(["bash", "-c", bob.find("#curl").inner_text()], input=token, text=True)
-    assert {"permission": "subtree.import", "prefix": "/app"} in json.loads(output)["grants"]
+    output = subprocess.check_output(
+        ["bash", "-c", bob.find("#curl").inner_text()], input=f"{token}\n/app/color\n".encode()
+    )
+    assert output == week.dev.get("/app/color")[0]
 
     version = week.dev.exists("/app/color").version
     for prefix, status in (("", 400), (DEV, 200)):

@@ -28,7 +28,7 @@ pytestmark = [
     ),
 ]
 
-SCOPES = ("znode.create", "znode.acl", "session.expire", "audit.read")
+SCOPES = ("znode.create", "znode.set", "znode.acl", "session.expire", "audit.read")
 
 BLOCK_END = "\x1e"  # The shell prints this after each block.
 

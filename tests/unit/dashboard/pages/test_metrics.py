@@ -274,6 +274,9 @@ async def test_metrics_require_permission(
     unscoped = await operator.post("/api/tokens", {"name": "bare"})
     script = Browser(hub)
     assert get_sample(parse_samples(await script.get("/metrics", headers=bearer(created))), "zooscope_bridge_up") == 1
+    for path in ("/api/me", "/api/data?path=/app", "/api/tokens"):
+        assert (await script.get(path, headers=bearer(created))).status_code == 403
+    assert (await script.get("/api/me", headers=bearer(unscoped))).status_code == 200
     status, message = await get_error(script, headers=bearer(unscoped))
     assert status == 403
     assert "metrics.read scope" in message
