@@ -15,7 +15,7 @@ import logging
 import re
 import secrets
 from collections.abc import Callable, Collection
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Literal
 
 from asgiref.sync import sync_to_async
@@ -116,6 +116,12 @@ def get_or_create_invite_token(cluster: Cluster, actor: Actor | str) -> str:
     )
     audit_log.record(actor, "access_link.create", f"{link.role} link {link.pk}", {}, cluster.name)
     return token
+
+
+def get_invite_expiry(token: str) -> datetime:
+    """Return when an invite link expires. For "", return when a link that is created now would."""
+    link = AccessLink.objects.filter(digest=_digest(token)).first()
+    return link.expires_at if link else timezone.now() + INVITE_LINK_LIFETIME
 
 
 def _get_binding_fields(cluster: Cluster) -> dict[str, str]:

@@ -13,6 +13,7 @@ from dashboard.audit.audit_log import Actor
 from dashboard.core import clusters
 from dashboard.core.errors import RequestError, make_error
 from dashboard.live.access import wait_for_binding
+from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import UNREDACTED_CREDENTIALS, Health, Problem
 
 router = Router("users", "/invite")
@@ -21,6 +22,8 @@ router = Router("users", "/invite")
 class InviteLink(Struct):
     # It is '' if nobody has created a link.
     url: str
+    # When the link expires, or when one that is created now would.
+    expires_at: Ms
 
 
 class Invite(InviteLink):
@@ -34,18 +37,25 @@ class Invite(InviteLink):
 async def get_invite(request: ApiRequest) -> Invite:
     await _require_operator_session(request)
     await wait_for_binding(request)
-    url = _format_url(request, await sync_to_async(access_links.find_invite_token)(clusters.get_cluster(request)))
+    link = await _describe_link(
+        request, await sync_to_async(access_links.find_invite_token)(clusters.get_cluster(request))
+    )
     try:
         # This one check needs no health.security, because it names only znodes that the user can read.
         report = await read_topic(request, "security", Health)
     except RequestError as error:
-        return Invite(url, skip_reason=error.info.message)
+        return Invite(link.url, link.expires_at, skip_reason=error.info.message)
     credentials = next((problem for problem in report.advice if problem.check == UNREDACTED_CREDENTIALS), None)
     has_passed = any(name.check == UNREDACTED_CREDENTIALS for name in report.passed)
     reasons = (
         group.reason for group in report.skipped for name in group.checks if name.check == UNREDACTED_CREDENTIALS
     )
-    return Invite(url, credentials, next(reasons, "" if credentials or has_passed else "The check has not run."))
+    return Invite(
+        link.url,
+        link.expires_at,
+        credentials,
+        next(reasons, "" if credentials or has_passed else "The check has not run."),
+    )
 
 
 @router.post("", summary="Create the invite link, unless it exists")
@@ -54,7 +64,7 @@ async def create_invite(request: ApiRequest) -> InviteLink:
     actor = Actor(request.auth.get_username(), request.META.get("REMOTE_ADDR") or "")
     await wait_for_binding(request)
     token = await sync_to_async(access_links.get_or_create_invite_token)(clusters.get_cluster(request), actor)
-    return InviteLink(_format_url(request, token))
+    return await _describe_link(request, token)
 
 
 async def _require_operator_session(request: ApiRequest) -> None:
@@ -71,8 +81,9 @@ async def _require_operator_session(request: ApiRequest) -> None:
         )
 
 
-def _format_url(request: ApiRequest, token: str) -> str:
-    return f"{_get_public_origin(request)}/invite/{token}" if token else ""
+async def _describe_link(request: ApiRequest, token: str) -> InviteLink:
+    expiry = await sync_to_async(access_links.get_invite_expiry)(token)
+    return InviteLink(f"{_get_public_origin(request)}/invite/{token}" if token else "", expiry.timestamp() * 1000)
 
 
 def _get_public_origin(request: ApiRequest) -> str:

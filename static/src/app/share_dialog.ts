@@ -5,6 +5,7 @@ import type { Invite } from "../api/endpoints";
 import { clusterUrl } from "../api/urls";
 import { escapeInvisible, renderMessage } from "../format/names";
 import { pluralize } from "../format/numbers";
+import { formatDate } from "../format/times";
 import { copyToClipboard } from "../ui/clipboard";
 import { Dialog } from "../ui/dialog";
 import { closeButton, note, errorNote } from "../ui/form";
@@ -19,7 +20,7 @@ const PHONE_INSTRUCTIONS =
 const DATA_DIRECTORY_WARNING =
   "The files bypass ACLs. Anyone with this link can read all znodes, including those that the servers would protect.";
 
-/** Offers links to the current page, and the invite link with its QR code. Opening it creates no link. */
+/** Offers links to the current page, and the invite link, which has a QR code in the demo. Opening it creates no link. */
 @customElement("zs-share-dialog")
 export class ShareDialog extends Dialog {
   readonly kind = "share";
@@ -50,17 +51,21 @@ export class ShareDialog extends Dialog {
     const url = isClassOpen ? participantUrl(inviteUrl) : inviteUrl;
     const cluster = status?.cluster ? html`<b>${escapeInvisible(status.cluster)}</b>` : "the cluster";
     const placeholder = latest ? errorNote(latest.error) : html`<p>Loading…</p>`;
-    const linkExplanation = html`Anyone with the invite link can view ${cluster} without an account. It opens no other
-    cluster.`;
+    const linkExplanation = html`Anyone with the invite link can view ${cluster} without an account,
+      <b>including every value that is not redacted.</b> It opens no other cluster.`;
+    const expiry = latest?.ok
+      ? html`${url ? "The link" : "A new link"} expires on
+          <span class="nowrap">${formatDate(latest.value.expires_at)}</span>.`
+      : "";
     const usersLink = html`<a class="btn-quiet" href=${clusterUrl("/users")}>Manage users</a>`;
     return html`
       ${this.renderPageLinks()}
       <h2 id=${this.isDemo ? "dialog-title" : nothing}>${isClassOpen ? "Join with your phone" : "Invite viewers"}</h2>
-      <p>${isClassOpen ? PHONE_INSTRUCTIONS : linkExplanation}</p>
+      <p>${isClassOpen ? PHONE_INSTRUCTIONS : linkExplanation} ${expiry}</p>
       ${status?.data_directory ? note("unknown", DATA_DIRECTORY_WARNING) : renderCredentials(invite)}
       ${
         url
-          ? html`${qr(url)} ${localUrlWarning(url, { isLab: Boolean(status?.lab) })}
+          ? html`${this.isDemo ? qr(url) : nothing} ${localUrlWarning(url, { isLab: this.isDemo })}
               <p class="url">${url}</p>`
           : placeholder
       }

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import threading
 import uuid
 from collections import deque
@@ -206,6 +207,11 @@ def test_main_button_of_share_copies_the_link_and_grants_nothing(page: Page) -> 
     expect(page.button("Copied")).to_be_visible()
     assert page.tab.evaluate("navigator.clipboard.readText()") == page.tab.url
     assert not page.request("GET", "/api/invite").value["url"]
+    page.button("Create invite link").click()
+    expect(page.find("dialog[open]")).to_contain_text(
+        re.compile(r"not\s+redacted.*The link\s+expires\s+on.*/invite/", re.S)
+    )
+    expect(page.find("dialog[open] .qr")).to_have_count(0)
 
 
 def test_token_for_prometheus_reads_only_the_metrics_of_a_named_cluster(page: Page) -> None:

@@ -317,6 +317,7 @@ async def test_invite_link_is_created_once_on_request_and_audited(operator: Sign
     assert await invite(operator) == link
     shown = (await operator.browser.get("/api/invite")).json()
     assert shown["url"].endswith(link)
+    assert shown["expires_at"] == (await AccessLink.objects.aget(role=Role.VIEWER)).expires_at.timestamp() * 1000
     assert shown["skip_reason"], "without a report, the absence of credentials is not known"
     entry = await AuditEntry.objects.aget()
     assert (entry.user, entry.action, entry.cluster) == ("operator", "access_link.create", settings.CLUSTERS[0].name)
