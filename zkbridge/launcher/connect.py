@@ -67,8 +67,8 @@ LOWER_LIMITS = ErrorInfo(
 ERASES_RECORDING = ErrorInfo(
     "erases-recording",
     "A newly redacted path erases this cluster's whole time travel recording, and not only that of its subtree.",
-    "The subtree's recorded values, the authors of archived changes, and the events and incidents that may mention the "
-    "path are erased too. This cannot be undone.",
+    "The subtree's recorded values, the authors of archived changes, and the events, incidents and ended sessions that "
+    "may mention the path are erased too. This cannot be undone.",
 )
 
 _decoder: msgspec.msgpack.Decoder[ConnectionRequest] = msgspec.msgpack.Decoder(ConnectionRequest)

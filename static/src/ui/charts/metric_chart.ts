@@ -202,8 +202,12 @@ const METRIC_LABELS: Record<MetricKind, { title: string; unit: string; descripti
     unit: "requests per second",
     description: "The five busiest connections at each time, ordered by their peak. Find an address under Sessions.",
   },
-  path_reads: { title: "Reads by path", unit: "per second", description: PATHS_DESCRIPTION },
-  path_read_bytes: { title: "Bytes read by path", unit: "per second", description: PATHS_DESCRIPTION },
+  path_reads: { title: "Reads by path", unit: "per second, including Zooscope’s", description: PATHS_DESCRIPTION },
+  path_read_bytes: {
+    title: "Bytes read by path",
+    unit: "per second, including Zooscope’s",
+    description: PATHS_DESCRIPTION,
+  },
   path_writes: { title: "Writes by path", unit: "per second", description: PATHS_DESCRIPTION },
   connection_rate: {
     title: "New connections",

@@ -46,6 +46,13 @@ it("shows the values at the keyboard cursor", async () => {
   expect(page.texts(".chart-legend > span")).toEqual(["server 1: 2.5, max 9", "server 2: –"]);
 });
 
+it("says that the reads by path include Zooscope’s", async () => {
+  const charts = { ...CHARTS, series: [{ kind: "path_reads" }], rows: { "105": "26" } } as Charts;
+  const options = { view: { now: 106_300 }, topics: { "charts?span=2h": charts }, url: "/servers?range=2h" };
+  const page = await mount(html`<zs-metric-charts></zs-metric-charts>`, options);
+  expect(page.text("th[scope=rowgroup]")).toMatch(/Reads by path.*including Zooscope/);
+});
+
 it("stores the time range in the URL", async () => {
   const page = await mountCharts();
   page.find("input[value='24h']").click();

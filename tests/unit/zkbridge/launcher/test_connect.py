@@ -79,3 +79,7 @@ async def test_redacted_path_asks_before_it_erases_the_recording_of_a_removed_cl
     ClusterDirectories(str(launcher.run_dir.history)).claim(Cluster("old", "up:1"))
     change = AddConnection(Connection("old", "Old", "up:1", redacted=("/a",)))
     assert await ask(launcher, change) == ["up:1", "erases-recording"]
+
+
+def test_question_about_a_new_redacted_path_names_the_ended_sessions() -> None:
+    assert "ended sessions" in connect.ERASES_RECORDING.hint
