@@ -132,7 +132,9 @@ def test_contenders_of_a_busy_lock_are_in_the_order_of_their_queue(page: Page, l
 
 @pytest.mark.parametrize(("key", "kind"), [("Shift+E", "editor"), ("Shift+N", "create"), ("Shift+M", "transfer")])
 def test_shortcut_works_on_a_znode_that_was_clicked(page: Page, key: str, kind: str) -> None:
-    page.open(znode_url("/app/events")).row("alpha").click()
+    # The permissions load after the page has become live. Until then, a letter only jumps to a name.
+    expect(page.open(znode_url("/app/events")).button("New", exact=True)).to_be_enabled()
+    page.row("alpha").click()
     page.tab.keyboard.press(key)
     expect(page.find(f"dialog[open][data-kind={kind}]")).to_contain_text("/app/alpha")
 
