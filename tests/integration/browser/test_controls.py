@@ -159,6 +159,16 @@ def test_double_click_expands_the_folder_that_was_clicked(page: Page, x: int) ->
     expect(row).to_have_attribute("aria-expanded", "false")
 
 
+def test_key_in_the_frame_of_a_click_acts_on_the_clicked_znode(page: Page) -> None:
+    expect(page.open(znode_url("/app/events")).button("New", exact=True)).to_be_enabled()
+    page.row("alpha").evaluate("""async (row) => {
+        row.click();
+        for (let count = 0; count < 20; count++) await null;
+        row.dispatchEvent(new KeyboardEvent('keydown', {key: 'F2', bubbles: true}));
+    }""")
+    expect(page.find("dialog[open]")).to_contain_text("/app/alpha")
+
+
 def test_row_has_a_tooltip_only_if_its_name_is_cut(page: Page) -> None:
     page.open(znode_url(PROVIDER))
     page.find(".row.selected .row-name").hover()

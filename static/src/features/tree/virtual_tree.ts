@@ -78,6 +78,8 @@ export class VirtualTree implements RenderableTree {
   private pendingRevealPath: string | null = null;
   /** The selected path that the tree last scrolled to, so that it scrolls only once for each selection. */
   private lastRevealedSelection: string | null = null;
+  /** What `select` has selected. Until the next frame, `setView` still gets the previous selection. */
+  private pathSelectedInTree: string | null = null;
   private filterTimer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(
@@ -210,7 +212,7 @@ export class VirtualTree implements RenderableTree {
 
   /** Shows a znode in the inspector, without scrolling. */
   select(path: string): void {
-    this.lastRevealedSelection = path;
+    this.pathSelectedInTree = path;
     this.active = { lineNumber: this.layout.find(path) ?? this.activeLine, path };
     this.view?.dispatch({ type: "select", selection: { kind: "znode", path } });
   }
@@ -313,7 +315,9 @@ export class VirtualTree implements RenderableTree {
     const { selectedPath } = this.rowContext.highlights;
     if (selectedPath === this.lastRevealedSelection) return;
     this.lastRevealedSelection = selectedPath;
-    if (selectedPath === null) return;
+    const wasSelectedInTree = selectedPath === this.pathSelectedInTree;
+    this.pathSelectedInTree = null;
+    if (selectedPath === null || wasSelectedInTree) return;
     // Keys act on the active line. After Back, that must not be the znode that the user has left.
     this.active = { lineNumber: this.layout.find(selectedPath) ?? -1, path: selectedPath };
     if (selectedPath !== ROOT) void this.finder.show(selectedPath);
