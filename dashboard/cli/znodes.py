@@ -204,11 +204,17 @@ def show_stat(znode: Znode) -> None:
 def parse_acl(text: str) -> list[Json]:
     """Parse zkCli's notation, SCHEME:ID:PERMISSIONS separated by commas, or raise `ValueError`."""
     matches = [re.fullmatch(r"([^:]+):(.*):([cdrwa]+)", entry) for entry in _ACL_SEPARATOR.split(text)]
-    # An ID that contains permissions and a comma has swallowed a malformed entry.
-    if not all(match and not re.search(r":[cdrwa]+,", match[2]) for match in matches):
+    if not all(match and not _has_swallowed_entry(match[1], match[2]) for match in matches):
         # The text is not quoted, because it can contain a password.
         raise ValueError("Each entry must be SCHEME:ID:PERMISSIONS, such as world:anyone:r or ip:10.0.0.0/8:cdrwa.")
+    if re.search(r"\\(x[0-9a-f]{2}|u[0-9a-f]{4}|U[0-9a-f]{8})", text):
+        raise ValueError("An ID has the escape sequence of an invisible character. Write the character itself.")
     return [{"scheme": match[1], "id": match[2], "perms": match[3]} for match in matches if match]
+
+
+def _has_swallowed_entry(scheme: str, id: str) -> bool:
+    """Return whether a comma in an ID was probably meant to separate entries. Only a certificate's name needs one."""
+    return bool(re.search(r":[cdrwa]+\s*[,\uff0c]" if scheme == "x509" else r"[,\uff0c]", id))
 
 
 def _ask_for_passwords(entries: list[Json]) -> list[Json]:

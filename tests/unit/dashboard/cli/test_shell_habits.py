@@ -67,10 +67,18 @@ def test_acl_set_accepts_what_acl_get_prints(name: str) -> None:
     assert parse_acl(format_acl(acl)) == acl
 
 
-@pytest.mark.parametrize("text", ["sasl:bob,sasl:ann:r", "sasl:bob:rx,sasl:ann:r", "sasl:bob:r,ann:r", "sasl:bob:r,"])
+@pytest.mark.parametrize(
+    "text",
+    ["sasl:bob,sasl:ann:r", "sasl:bob:rx,sasl:ann:r", "sasl:bob:r,ann:r", "sasl:bob,ann:r", "x509:CN=a:r,CN=b:r"],
+)
 def test_malformed_acl_entry_does_not_become_part_of_an_id(text: str) -> None:
     with pytest.raises(ValueError, match="SCHEME:ID:PERMISSIONS"):
         parse_acl(text)
+
+
+def test_escaped_id_is_not_taken_for_another_id() -> None:
+    with pytest.raises(ValueError, match="invisible"):
+        parse_acl(format_acl([{"scheme": "sasl", "id": "bob\u200b", "perms": "r"}]))
 
 
 def test_printed_command_runs_from_the_current_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
