@@ -12,7 +12,7 @@ from dashboard.cli.api import Api, Json
 from dashboard.cli.options import Znode
 from dashboard.cli.output import announce_cluster, note, write_result
 from zkbridge.model.text import format_count, format_list
-from zkbridge.protocol import CLI_COMMAND, prefixes
+from zkbridge.protocol import LOCAL_CLI_COMMAND, prefixes
 from zkbridge.protocol.status import EARLIER_LOSS_NOTE
 
 # The parameter, question and answers for each status that blocks a restore. An answer can lead to a later status.
@@ -57,7 +57,7 @@ def accept(znode: Znode, file: Path | None, no_export: bool) -> None:
     trailer = _export(znode, file)
     saved = f"Saved {format_count(trailer['znodes'], 'znode')} from before the loss to {file}"
     location = f"{znode.cluster}:" * bool(znode.cluster) + ("/." if znode.path == "/" else znode.path)
-    command = f"{CLI_COMMAND} cp " + shlex.join([f"file:{file}", location])
+    command = f"{LOCAL_CLI_COMMAND} cp " + shlex.join([f"file:{file}", location])
     # This follows the export, because a restart can discard the last known state.
     if obstacle := _find_obstacle(znode.path, me["protected"], loss["evidence"]):
         raise click.ClickException(

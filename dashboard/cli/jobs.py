@@ -43,7 +43,7 @@ from dashboard.core.job_kinds import DELETION_KINDS
 from dashboard.jobs.interruption import format_interruption_hint
 from zkbridge import files
 from zkbridge.model.text import format_bytes, format_count, sanitize_name
-from zkbridge.protocol import CLI_COMMAND
+from zkbridge.protocol import LOCAL_CLI_COMMAND
 from zkbridge.protocol.status import MANY_CHILDREN
 
 POLL_INTERVAL_SECONDS = 0.2
@@ -255,7 +255,7 @@ def _review(
         restore_offers.write_alternatives(api, dry_run, with_context=with_context)
         if plan and has_writes and not obstacles:
             cluster = f" --cluster {api.cluster}" if api.cluster else ""
-            command = f"{CLI_COMMAND} jobs apply {dry_run['id']}{cluster}"
+            command = f"{LOCAL_CLI_COMMAND} jobs apply {dry_run['id']}{cluster}"
             command += " --file FILE" if plan["needs_file"] else ""
             note(f"To apply it until {format_zoned_time(plan['expires_at'])}, run: {command}")
     elif obstacles:

@@ -14,7 +14,7 @@ from dashboard.cli.reporting import escape
 from dashboard.core.ages import format_age
 from dashboard.core.job_kinds import DELETION_KINDS
 from zkbridge.model.text import format_count, sanitize_name
-from zkbridge.protocol import CLI_COMMAND
+from zkbridge.protocol import LOCAL_CLI_COMMAND
 from zkbridge.protocol.history import MAX_BURST_NAMES
 
 # The parameters that have an option of the same name, with its default.
@@ -63,7 +63,7 @@ def format_command(api: Api, job: Json, **changes: object) -> str:
         arguments += ["--exclude", path]
     arguments += [] if parameters["acl"] else ["--no-acl"]
     arguments += [flag for name, flag in _FLAGS.items() if parameters.get(name)]
-    return f"{CLI_COMMAND} restore {' '.join(map(_quote, arguments))}"
+    return f"{LOCAL_CLI_COMMAND} restore {' '.join(map(_quote, arguments))}"
 
 
 def _quote(word: str) -> str:

@@ -38,7 +38,7 @@ from dashboard.cli.output import (
 from dashboard.cli.reporting import Progress, escape
 from zkbridge.common.abbreviation import escape_invisible
 from zkbridge.model.text import format_bytes, format_count
-from zkbridge.protocol import CLI_COMMAND
+from zkbridge.protocol import LOCAL_CLI_COMMAND
 from zkbridge.protocol.status import NOT_RESTORABLE_NOTE
 from zkbridge.protocol.znodes import get_sequence_number, sequence_sort_key
 
@@ -389,7 +389,7 @@ def edit(znode: Znode) -> None:
             shutil.rmtree(directory)
         else:
             location = f"{api.cluster}:{znode.path}" if api.cluster else znode.path
-            command = f"{CLI_COMMAND} {shlex.join(['set', location, '--file', str(file)])}"
+            command = f"{LOCAL_CLI_COMMAND} {shlex.join(['set', location, '--file', str(file)])}"
             note(f"Your edit was kept. To compare it with the current data and write it, run: {command}")
 
 

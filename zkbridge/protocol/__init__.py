@@ -23,5 +23,7 @@ def find_cli_command(python: str) -> str:
     return shlex.quote(program)
 
 
-# The command that messages tell the user to run. It is already quoted for a shell.
-CLI_COMMAND = find_cli_command(sys.executable)
+# The command that the CLI tells its own user to run. It is already quoted for a shell.
+LOCAL_CLI_COMMAND = find_cli_command(sys.executable)
+# The command in all other messages. Anonymous visitors see it, so it never reveals where Zooscope is installed.
+CLI_COMMAND = LOCAL_CLI_COMMAND if LOCAL_CLI_COMMAND.startswith(".venv/") else "zooscope"

@@ -91,7 +91,7 @@ def test_commands_in_messages_parse() -> None:
         for node in ast.walk(ast.parse(source)):
             if isinstance(node, ast.Constant | ast.JoinedStr):
                 # Values that are only known at run time are left out, together with the rest of the command.
-                text = ast.unparse(node).replace("{CLI_COMMAND}", "zooscope").replace("\\'", "'")
+                text = re.sub(r"\{(LOCAL_)?CLI_COMMAND\}", "zooscope", ast.unparse(node)).replace("\\'", "'")
                 commands += re.findall(r"(?<= )['`]zooscope ([^'`{]+)['`]", text)
     errors = {command: find_error(shlex.split(command), is_complete=False) for command in commands}
     assert len(errors) > 10, errors
