@@ -11,8 +11,9 @@ from dashboard.cli import jobs, options
 from dashboard.cli.api import Api, Json
 from dashboard.cli.options import Znode
 from dashboard.cli.output import announce_cluster, note, write_result
+from dashboard.core.cli_command import LOCAL_CLI_COMMAND
 from zkbridge.model.text import format_count, format_list
-from zkbridge.protocol import LOCAL_CLI_COMMAND, prefixes
+from zkbridge.protocol import prefixes
 from zkbridge.protocol.status import EARLIER_LOSS_NOTE
 
 # The parameter, question and answers for each status that blocks a restore. An answer can lead to a later status.

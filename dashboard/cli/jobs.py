@@ -39,11 +39,11 @@ from dashboard.cli.output import (
 from dashboard.cli.report_diffs import ReportDiffs
 from dashboard.cli.reporting import EXIT_PROBLEMS, Progress, escape
 from dashboard.core.ages import format_age
+from dashboard.core.cli_command import LOCAL_CLI_COMMAND
 from dashboard.core.job_kinds import DELETION_KINDS
 from dashboard.jobs.interruption import format_interruption_hint
 from zkbridge import files
 from zkbridge.model.text import format_bytes, format_count, sanitize_name
-from zkbridge.protocol import LOCAL_CLI_COMMAND
 from zkbridge.protocol.status import MANY_CHILDREN
 
 POLL_INTERVAL_SECONDS = 0.2

@@ -12,9 +12,9 @@ from dashboard.cli.options import get_flags
 from dashboard.cli.output import format_zoned_time, localize_times, note
 from dashboard.cli.reporting import escape
 from dashboard.core.ages import format_age
+from dashboard.core.cli_command import LOCAL_CLI_COMMAND
 from dashboard.core.job_kinds import DELETION_KINDS
 from zkbridge.model.text import format_count, sanitize_name
-from zkbridge.protocol import LOCAL_CLI_COMMAND
 from zkbridge.protocol.history import MAX_BURST_NAMES
 
 # The parameters that have an option of the same name, with its default.

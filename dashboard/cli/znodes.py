@@ -36,9 +36,9 @@ from dashboard.cli.output import (
     write_result,
 )
 from dashboard.cli.reporting import Progress, escape
+from dashboard.core.cli_command import LOCAL_CLI_COMMAND
 from zkbridge.common.abbreviation import escape_invisible
 from zkbridge.model.text import format_bytes, format_count
-from zkbridge.protocol import LOCAL_CLI_COMMAND
 from zkbridge.protocol.status import NOT_RESTORABLE_NOTE
 from zkbridge.protocol.znodes import get_sequence_number, sequence_sort_key
 

@@ -14,7 +14,7 @@ from django.db import Error, OperationalError, connection
 from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.recorder import MigrationRecorder
 
-from zkbridge.protocol import CLI_COMMAND
+from dashboard.core.cli_command import CLI_COMMAND
 
 POSTGRES_DISK_FULL = "53100"
 

@@ -12,7 +12,7 @@ from django.shortcuts import render
 
 from dashboard.core import clusters, database
 from dashboard.core.assets import Assets, NotBuiltError, load_assets
-from zkbridge.protocol import CLI_COMMAND
+from dashboard.core.cli_command import CLI_COMMAND
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.calls import PROBLEM_STATUS
 

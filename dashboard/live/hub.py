@@ -15,12 +15,12 @@ from typing import Protocol
 
 import msgspec
 
+from dashboard.core.cli_command import CLI_COMMAND
 from dashboard.core.clusters import bindings, has_binding
 from dashboard.core.limits import CapacityError, Slots, WorkQueue
 from dashboard.live.bridge_connection import BridgeConnection, BridgeFrame, CallError
 from dashboard.live.browser_connection import BrowserConnection, CloseFrame, HubCounters
 from zkbridge.common.clusters import Cluster
-from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import ErrorInfo, Message, Ms
 from zkbridge.protocol.calls import PARTICIPANT_HEARTBEAT, TOPIC_PERMISSIONS, Command, ParamsT, ResultT
 from zkbridge.protocol.classroom import ParticipantHeartbeat

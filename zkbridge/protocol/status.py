@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Literal
 
-from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import ErrorInfo, Hex, Message, Ms
 from zkbridge.protocol.problems import HealthStatus
 
@@ -43,12 +42,12 @@ ACLS_NOT_RECORDED_NOTE = "Zooscope could not record every ACL before this change
 
 ACCEPT_HINT = (
     "To restore what was lost, or to continue without it, click Recover in the dashboard, or run "
-    f"'{CLI_COMMAND} accept --export lost.ndjson'."
+    "'zooscope accept --export lost.ndjson'."
 )
 
 EARLIER_LOSS_NOTE = (
     "An earlier loss was not accepted either, and the last known state may lack what was lost then. Before you "
-    f"accept, find its time in the events, and also run '{CLI_COMMAND} cp / file:earlier.ndjson', with --at and a "
+    "accept, find its time in the events, and also run 'zooscope cp / file:earlier.ndjson', with --at and a "
     "time before it."
 )
 
@@ -66,7 +65,7 @@ SEPARATE_INSTALLATIONS_HINT = (
 def explain_needs_mirror(feature: str) -> ErrorInfo:
     """Say that ``feature``, a capitalized singular noun, does not work in on-demand mode."""
     message = f"{feature} is not available in on-demand mode, because it needs the whole tree."
-    return ErrorInfo(ON_DEMAND, message, f"See '{CLI_COMMAND} docs on-demand'.")
+    return ErrorInfo(ON_DEMAND, message, "See 'zooscope docs on-demand'.")
 
 
 class Overhead(Message, frozen=True):

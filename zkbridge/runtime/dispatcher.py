@@ -13,7 +13,7 @@ from typing import Any
 import msgspec
 
 from zkbridge.common.abbreviation import abbreviate_json
-from zkbridge.protocol import CLI_COMMAND, calls
+from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, ErrorInfo
 from zkbridge.protocol.calls import COMMANDS, DEFAULT_TIMEOUT_SECONDS, Command, ParamsT, ResultT
 from zkbridge.protocol.frames import Call, Result
@@ -106,9 +106,7 @@ class Dispatcher:
                 "An administrator can restart it with --allow-changes.",
             )
         if method not in self.handlers:
-            raise CommandError(
-                "no-lab", "This action is available only in a lab.", f"Start one with '{CLI_COMMAND} demo'."
-            )
+            raise CommandError("no-lab", "This action is available only in a lab.", "Start one with 'zooscope demo'.")
         if "actor" in command.params.__struct_fields__:
             params = {**params, "actor": username}
         handler = self.handlers[method]

@@ -31,7 +31,6 @@ from zkbridge.datadir.snapshot_file import Snapshot, SnapshotError, read_snapsho
 from zkbridge.mirror.tree import FreshTree
 from zkbridge.model.transactions import Transaction
 from zkbridge.model.znode import PackedZnode, name_of, parent_of, unpack
-from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import ErrorInfo, Path
 from zkbridge.protocol.editing import OPEN_ACL
 from zkbridge.zookeeper.requests import CONFIG_PATH
@@ -47,7 +46,7 @@ HISTORY_BYTES_PER_WRITE = 1_000  # A generous estimate of the memory for one row
 _LENGTH_BYTES = 4
 _STEP = "Loading the data directory"
 
-CHECK_HINT = f"Run '{CLI_COMMAND} datadir check' for details."
+CHECK_HINT = "Run 'zooscope datadir check' for details."
 
 
 class LoadingCanceledError(Exception):

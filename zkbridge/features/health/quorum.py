@@ -15,7 +15,6 @@ from zkbridge.features.health.server_reports import NO_SERVERS, format_servers
 from zkbridge.features.health.tree_monitor import ON_DEMAND_REASON
 from zkbridge.model.observations import format_address
 from zkbridge.model.text import capitalize_name, format_count, format_list
-from zkbridge.protocol import CLI_COMMAND
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import NOT_SERVING_ROLES, SERVING_ROLES
 from zkbridge.protocol.problems import Measurement, Problem
@@ -53,7 +52,7 @@ DATA_LOSS = Check(
     impact="Applications have lost writes that ZooKeeper had acknowledged. Clients that have seen a later zxid cannot "
     "reconnect.",
     remedy=f"Stop the applications. {ACCEPT_HINT} If a server has only lost access to its files, put them back "
-    f"instead, and then run '{CLI_COMMAND} accept --no-export'.",
+    f"instead, and then run 'zooscope accept --no-export'.",
 )
 SEPARATE_INSTALLATIONS = Check(
     "separate-installations",

@@ -13,7 +13,7 @@ from dashboard.cli.api import Api, Json
 from dashboard.cli.main import zooscope
 from dashboard.cli.output import format_acl
 from dashboard.cli.znodes import parse_acl
-from zkbridge.protocol import find_cli_command
+from dashboard.core.cli_command import find_cli_command
 
 CLUSTER = {"name": "prod", "title": "", "health": "healthy", "summary": "", "problems": [], "connection": "live"}
 
