@@ -92,7 +92,7 @@ def page(
 def test_search_finds_what_the_page_shows(page: Page) -> None:
     search_box = page.open("/znodes").tab.get_by_role("combobox", name="Search znodes")
     search_box.fill("10.0.0.6:20880")
-    expect(page.find(".search-hit mark")).to_have_text(["10.0.0.6%3A20880"])
+    expect(page.find(".search-hit mark")).to_have_text(["10.0.0.6:20880"])
     search_box.fill("orderservice")
     expect(page.find(".search-hit mark")).to_have_text(["OrderService"] * 3)
     search_box.fill("/app/al")
