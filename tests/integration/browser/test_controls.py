@@ -169,12 +169,13 @@ def test_key_in_the_frame_of_a_click_acts_on_the_clicked_znode(page: Page) -> No
     expect(page.find("dialog[open]")).to_contain_text("/app/alpha")
 
 
-def test_row_has_a_tooltip_only_if_its_name_is_cut(page: Page) -> None:
-    page.open(znode_url(PROVIDER))
+def test_row_has_a_tooltip_only_if_its_name_is_cut(page: Page, client: KazooClient) -> None:
+    path = client.create("/names/short/" + "long-" * 30, makepath=True)
+    expect(page.open(znode_url(path)).button("New", exact=True)).to_be_enabled()
     page.find(".row.selected .row-name").hover()
-    expect(page.find("#tooltip")).to_have_text(PROVIDER)
+    expect(page.find("#tooltip")).to_have_text(path)
     # The script's timer starts after the tooltip's and is longer, so the tooltip would have opened by then.
-    page.row("providers").locator(".row-name").hover()
+    page.row("short").locator(".row-name").hover()
     page.tab.evaluate("new Promise((resolve) => setTimeout(resolve, 500))")
     expect(page.find("#tooltip")).to_be_hidden()
 
