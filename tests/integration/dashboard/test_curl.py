@@ -131,7 +131,7 @@ def list_descendants(client: KazooClient, root: str = "/") -> list[str]:
 
 
 def test_examples_print_documented_output(stack: Stack, shell: Shell, ensemble: RunningEnsemble) -> None:
-    assert len(REFERENCE_EXAMPLES) == 5, "the examples must be found in the documents"
+    assert len(REFERENCE_EXAMPLES) == 6, "the examples must be found in the documents"
     with ensemble.client() as client, ensemble.client() as worker:
         for commands, documented_output in REFERENCE_EXAMPLES:
             if "/app/worker" in commands:
