@@ -1,5 +1,5 @@
 // Space is the shortcut that pauses the page. These tests check when it does that, and when it presses a button.
-import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { isShortcutEvent, listenForShortcuts, SpaceKeyInterceptor } from "../../src/app/keyboard";
 import type { ViewState } from "../../src/live/view";
 import { isCtrlLetter } from "../../src/ui/key_name";
@@ -113,7 +113,14 @@ it.each([
 });
 
 it("keeps the keys of an input method from every handler", () => {
+  // Other test files share this window.
+  const addListener = vi.spyOn(window, "addEventListener");
   listenForShortcuts(() => ({}) as ViewState);
+  const listeners = [...addListener.mock.calls];
+  addListener.mockRestore();
+  onTestFinished(() => {
+    for (const [type, listener, options] of listeners) window.removeEventListener(type, listener, options);
+  });
   const field = document.body.appendChild(document.createElement("input"));
   const handler = vi.fn<() => void>();
   field.addEventListener("keydown", handler);

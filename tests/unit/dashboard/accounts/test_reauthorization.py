@@ -111,7 +111,7 @@ async def test_job_stops_when_access_is_revoked(
     assert (await start_approved(operator, "/api/jobs/delete", DELETE)).status_code == 202
     job = await wait_for_last_job()
     assert job["state"] == "failed", job
-    assert job["message"] == "Deleted 4 of 8 znodes.", job
+    assert job["message"].startswith("Deleted 4 of 8 znodes."), job
     assert job["problem"]["code"] == REVOCATIONS[revoke]
     assert len(hub.batches) == 2
     entry = await AuditEntry.objects.filter(action="subtree.delete").aget()

@@ -65,6 +65,7 @@ async def test_applications_are_listed_with_leader_names(viewer: SignedInUser, h
         "path": PATRONI_PATH,
         "leader": "pg1",
         "members": ["pg1", "pg2"],
+        "member_count": 2,
         "state": "warning",
         "is_unconfirmed": False,
         "message": "pg1 is the primary. pg2 lags by 3 GB.",

@@ -325,9 +325,9 @@ CASES = [
         path="/dubbo",
         before=load_layout("dubbo/all-healthy", "/dubbo", [0x6, 0x5, 0x9], without="/dubbo/m"),
         members=(
-            "consumer of web1 (consumer-1)",
             "provider of shop (provider-1:20880)",
             "provider of shop (provider-2:20880)",
+            "consumer of web1 (consumer-1)",
         ),
         message="2 interfaces.",
         after={},
