@@ -47,7 +47,10 @@ def accept(znode: Znode, file: Path | None, no_export: bool) -> None:
         (problem for problem in api.get("/health").get("problems", ()) if problem["check"] == "data-loss"), None
     )
     if loss is None:
-        raise click.ClickException("There is nothing to accept: Zooscope has detected no lost data.")
+        raise click.ClickException(
+            "There is nothing to accept: Zooscope has detected no lost data. If all of the servers' addresses have "
+            "changed, it has set the earlier history aside. Get that back with 'zooscope adopt', and try again."
+        )
     note(f"{loss['message']} {loss['evidence']}")
     if no_export == (file is not None):
         raise click.UsageError("Choose either --export FILE, to be able to restore what was lost, or --no-export.")

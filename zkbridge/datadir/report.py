@@ -205,29 +205,11 @@ def format_recovery(recovery: Recovery, width: int) -> str:
 
 def _add_next_steps(output: _TextReport, recovery: Recovery) -> None:
     output.add_heading("Next steps")
-    steps = [
-        f"If the input predates an earlier restore, epoch {recovery.epoch} may have been used. Unless it is above "
-        "every epoch used since, repeat this command with such a --min-epoch and a new --output, and use that result.",
-        "Stop every server, including observers. Never install the result beside a running quorum: it would win an "
-        "election, and erase that quorum's writes. Stop the clients too, if you can.",
-        "On every server that you can reach, which must be a majority of the voters, move version-2 out of dataDir, "
-        "and out of dataLogDir if it is set. Keep myid.",
-        f"Copy {recovery.output / 'version-2'} into the dataDir of each of them, and make ZooKeeper's user its owner.",
-        "Start these servers. Check with 'srvr' that one is the leader and the others follow. Before any other server "
-        "starts again, move its version-2 away, so that it syncs from the leader.",
-        "If Zooscope reports that transactions were lost, run 'zooscope accept --export lost.ndjson', which saves the "
-        "writes that the result lacks. Use --no-export only if you meant to discard them. Then start the clients.",
-        "Move any backups that are later than this state out of their directory. They hold what you discarded, so "
-        "every run of 'zooscope backup' may pin them and exit with 1.",
-    ]
+    output.add("Never install the result beside a running quorum: it would erase that quorum's writes.", indent=2)
+    output.add("If the input predates an earlier restore, repeat this command with --min-epoch.", indent=2)
     if recovery.ephemeral_count and not recovery.closes_sessions:
-        steps.insert(
-            0,
-            "Close the restored sessions: repeat this command with --close-sessions and a new --output, and use that "
-            "result. Otherwise a restarted client, such as a Kafka broker, can fail with NodeExists.",
-        )
-    for number, step in enumerate(steps, 1):
-        output.add(f"{number}. {step}", indent=2, hanging_indent=3)
+        output.add("Repeat this command with --close-sessions, or clients can fail with NodeExists.", indent=2)
+    output.add_line("  To install it, follow 'zooscope docs backups restore-a-backup'.")
 
 
 def _add_left_out(output: _TextReport, recovery: Recovery) -> None:

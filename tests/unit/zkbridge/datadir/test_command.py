@@ -418,13 +418,31 @@ def test_only_untouched_output_is_exempt_from_the_warning_about_logs(
     assert (result.status, "--log-dir" in result.error) == ((2, True) if codes else (0, False))
 
 
-def test_next_steps_name_the_precautions_of_the_guide(run: Run, tmp_path: Path) -> None:
+def test_next_steps_warn_and_leave_the_procedure_to_the_guide(run: Run, tmp_path: Path) -> None:
     data_dir = write_data_dir(tmp_path / "data", {"snapshot.0": EMPTY_SNAPSHOT, "log.1": encode_log(1)})
     steps = run("recover", data_dir, "--output", tmp_path / "new").output.partition("Next steps")[2]
-    guide = (ROOT / "docs/operations/data-directory.md").read_text()
-    for precaution in ("--min-epoch", "majority", "beside a running quorum", "accept --export", "backups"):
+    for precaution in ("--min-epoch", "beside a running quorum", "zooscope docs backups restore-a-backup"):
         assert precaution in steps
-        assert precaution in guide
+    assert "--close-sessions" not in steps
+
+
+def test_ordinary_restore_is_short_and_has_every_precaution() -> None:
+    guide = (ROOT / "docs/operations/backups.md").read_text()
+    steps = guide.partition("\n## Restore a backup\n")[2].partition("\n#")[0]
+    assert len(steps.split()) <= 450
+    for precaution in (
+        "compare them first",
+        "--close-sessions",
+        "--min-epoch",
+        "dataLogDir",
+        "absent server",
+        "majority",
+        "beside a running quorum",
+        "accept --export",
+        "Restart every client",
+        "later backups",
+    ):
+        assert precaution in steps
 
 
 def test_invalid_output_directory_is_rejected(run: Run, tmp_path: Path) -> None:
