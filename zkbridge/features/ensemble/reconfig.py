@@ -715,7 +715,10 @@ def _translate_error(code: int, change: MembershipChange, identities: Identities
 
 def _disabled_error(outcome: str) -> CommandError:
     message = f"Reconfiguration is disabled because reconfigEnabled is false (the default). {outcome}"
-    hint = "Set reconfigEnabled=true in zoo.cfg on every server, then perform a rolling restart."
+    hint = (
+        "Set reconfigEnabled=true in zoo.cfg on every server, then perform a rolling restart. Replacing a dead server "
+        "needs neither: see 'zooscope docs data-directory replace-a-dead-server'."
+    )
     return CommandError("unsupported", message, hint)
 
 

@@ -71,7 +71,11 @@ class RestartPlan:
             message = "There is no quorum."
             if not_serving:
                 message = f"{_format_servers(not_serving, 'is not serving', 'are not serving')}."
-            raise CommandError("invalid-state", message, "Start the rolling restart when all servers are serving.")
+            hint = (
+                "Start the rolling restart when all servers are serving. If a server is dead, see "
+                "'zooscope docs data-directory replace-a-dead-server'."
+            )
+            raise CommandError("invalid-state", message, hint)
         voters = [server_id for server_id, server in ensemble.servers.items() if server.voter]
         if not force and not QuorumRule.from_members(ensemble.servers.values()).fault_tolerance(voters):
             message = f"The quorum needs all {format_count(len(voters), 'voter')}."
