@@ -145,9 +145,8 @@ def _get_database_name() -> str:
 
 def _format_uninitialized() -> str:
     return (
-        f"The database {_get_database_name()} has not been initialized. "
-        f"For a new installation, run '{CLI_COMMAND} serve' first, or '{CLI_COMMAND} migrate' if you use 'web'. "
-        "For an existing one, check ZOOSCOPE_HOME and DATABASE_URL."
+        f"The database {_get_database_name()} has not been initialized. Check ZOOSCOPE_HOME and DATABASE_URL. "
+        f"For a new installation, run '{CLI_COMMAND} serve' first, or '{CLI_COMMAND} migrate' if you use 'web'."
     )
 
 
