@@ -67,10 +67,20 @@ def test_serve_continues_from_a_restored_backup(ensemble: RunningEnsemble, tmp_p
 @pytest.mark.skipif(postgres.find_bin_dir() is None, reason=postgres.NOT_INSTALLED_MESSAGE)
 def test_postgres_dump_restores_to_another_server(tmp_path: Path) -> None:
     def connect(settings: dict[str, str]) -> tuple[Client, dict[str, str]]:
-        password = Path(settings["ZOOSCOPE_DATABASE_PASSWORD_FILE"]).read_text().strip()
-        tools = {"PGPASSWORD": password, "PATH": f"{postgres.find_bin_dir()}:{os.environ['PATH']}"}
-        return Client(tmp_path, ZOOSCOPE_STATE_DIR=str(tmp_path / "state"), **settings), settings | tools
+        tools = {
+            "PGHOST": settings["DATABASE_URL"].partition("host=")[2],
+            "PGUSER": "zooscope",
+            "PGPASSWORD": Path(settings["ZOOSCOPE_DATABASE_PASSWORD_FILE"]).read_text().strip(),
+            "PGDATABASE": "postgres",
+            "PATH": f"{tmp_path}:{postgres.find_bin_dir()}:{os.environ['PATH']}",
+        }
+        subprocess.run(["createdb", "zooscope"], env=os.environ | tools, check=True)
+        settings["DATABASE_URL"] = settings["DATABASE_URL"].replace("/postgres?", "/zooscope?")
+        return Client(tmp_path, ZOOSCOPE_STATE_DIR=str(tmp_path / "state"), **settings), tools
 
+    # Only root can switch users, so this replacement drops "-u postgres --".
+    (tmp_path / "runuser").write_text('#!/bin/sh\nshift 3\nexec "$@"\n')
+    (tmp_path / "runuser").chmod(0o755)
     with postgres.run_postgres() as settings:
         client, environment = connect(settings)
         client.text("migrate")
