@@ -414,11 +414,6 @@ class Reconfigure(Request, frozen=True):
     remove: Annotated[list[ServerId], Meta(max_length=50)] = []
     roles: Annotated[dict[ServerId, PeerType], Meta(max_length=50)] = {}
     """New roles for existing members, by server ID."""
-    force: bool = False
-    """Whether to add a server even if Zooscope cannot reach it.
-
-    A server that responds and is not in sync is still rejected, and so is a change that would lose the quorum.
-    """
 
 
 class MemberStatus(Message, frozen=True):
@@ -430,8 +425,6 @@ class MemberStatus(Message, frozen=True):
     """Whether the server would count toward the new configuration's quorum immediately."""
     in_sync: bool = False
     """Whether the server is a follower or an observer that has caught up with the leader."""
-    can_force: bool = False
-    """Whether it is a new server that Zooscope cannot reach. Only such a server can be added with ``force``."""
 
 
 class ReconfigPreview(Message, frozen=True):
@@ -446,7 +439,7 @@ class ReconfigPreview(Message, frozen=True):
     """A description, such as "4 voters, quorum of 3, fault tolerance stays at 1"."""
     member_status: dict[str, MemberStatus]
     warnings: list[str] = []
-    """Why the change may fail, lose data, or disconnect Zooscope."""
+    """Why the change may fail or disconnect Zooscope."""
     notes: list[str] = []
     """Side effects, such as a new election or a removed server that keeps running."""
     refusal: ErrorInfo | None = None

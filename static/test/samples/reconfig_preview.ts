@@ -33,7 +33,7 @@ const buildQuorum = ({ size, up }: { size: number; up: number }) => {
 };
 
 /** Returns the reason why a request is refused, or null if it is accepted. */
-function getRefusal(refusalCode: string, unreachableIds: string[], force: boolean): object | null {
+function getRefusal(refusalCode: string, unreachableIds: string[]): object | null {
   if (refusalCode) {
     return {
       code: refusalCode,
@@ -45,20 +45,20 @@ function getRefusal(refusalCode: string, unreachableIds: string[], force: boolea
         "'zooscope docs reconfiguration'.",
     };
   }
-  if (force || !unreachableIds.length) return null;
+  if (!unreachableIds.length) return null;
   const message = `Server ${unreachableIds[0]} ${UNREACHABLE_STATUS}, so nothing was changed.`;
   return {
     code: "invalid-state",
     message,
     hint:
       "Start the server with an empty dataDir (apart from myid), an empty dataLogDir, and a configuration that lists " +
-      "the current members and the server itself. Then wait until it is in sync. If it has data from earlier use, it " +
+      "the current members and the server itself. Try again when it is in sync. If it has data from earlier use, it " +
       "can win an election and replace the whole tree.",
   };
 }
 
 function getMemberStatus(id: string, unreachableIds: string[]): object {
-  if (unreachableIds.includes(id)) return { message: UNREACHABLE_STATUS, can_force: true };
+  if (unreachableIds.includes(id)) return { message: UNREACHABLE_STATUS };
   return {
     message: id === LEADER_ID ? "is the leader" : "is a follower, in sync",
     counts_toward_quorum: true,
@@ -68,7 +68,7 @@ function getMemberStatus(id: string, unreachableIds: string[]): object {
 
 /** Computes the preview of `request`. If `refusalCode` is set, the request is refused with that code. */
 function buildPreview(request: Reconfigure, refusalCode = ""): object {
-  const { add = [], remove = [], roles = {}, force = false } = request;
+  const { add = [], remove = [], roles = {} } = request;
   const after = [
     ...MEMBERS.filter(({ id }) => !remove.includes(id)).map((spec): ServerSpec => ({
       ...spec,
@@ -80,7 +80,7 @@ function buildPreview(request: Reconfigure, refusalCode = ""): object {
   // A new server whose address ends in ".9" is treated as unreachable.
   const unreachableIds = add.filter(({ host }) => host.endsWith(".9")).map(({ id }) => id);
   const reachableVoters = voters.filter(({ id }) => !unreachableIds.includes(id));
-  const refused = getRefusal(refusalCode, unreachableIds, force);
+  const refused = getRefusal(refusalCode, unreachableIds);
   return {
     version: VERSION,
     before: MEMBERS,

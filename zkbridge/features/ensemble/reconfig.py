@@ -6,7 +6,6 @@ import asyncio
 import ipaddress
 import logging
 import re
-from collections import deque
 from collections.abc import Callable, Collection, Iterator, Mapping
 
 import msgspec
@@ -63,10 +62,14 @@ FAILED_PROBE_DELAY_SECONDS = 1.2
 
 _JOINING_HINT = (
     "Start the server with an empty dataDir (apart from myid), an empty dataLogDir, and a configuration that lists the "
-    "current members and the server itself. Then wait until it is in sync."
+    "current members and the server itself. Try again when it is in sync."
 )
 # Elections prefer the highest epoch and zxid, and cannot tell that those come from another ensemble.
 _USED_DIRECTORY_WARNING = "If it has data from earlier use, it can win an election and replace the whole tree."
+_UNREACHABLE_HINT = (
+    "If Zooscope cannot reach it, use 'zkCli.sh reconfig', but only if it started with empty directories and 'srvr' "
+    "shows that it follows the leader."
+)
 
 _WILDCARD_HOSTS = ("", "0.0.0.0", "::")
 
@@ -87,11 +90,7 @@ class InvalidChangeError(Exception):
 
 
 class JoiningServer(msgspec.Struct, frozen=True):
-    """A joining server's response to ``srvr``.
-
-    If the server did not respond, ``mode`` is '' and ``reason`` explains why. It is 'silent' instead if the server has
-    responded to an earlier probe.
-    """
+    """A joining server's response to ``srvr``. If it did not respond, ``mode`` is '' and ``reason`` explains why."""
 
     mode: str = ""
     zxid: int | None = None
@@ -163,7 +162,7 @@ def plan_change(config: DynamicConfig, request: Reconfigure) -> MembershipChange
 
 
 def preview_change(
-    change: MembershipChange, ensemble: Ensemble, joining_servers: Mapping[str, JoiningServer], force: bool = False
+    change: MembershipChange, ensemble: Ensemble, joining_servers: Mapping[str, JoiningServer]
 ) -> ReconfigPreview:
     """Describe how the change would affect the quorum, given the current state of members and joining servers."""
     before = change.before.voters
@@ -190,15 +189,10 @@ def preview_change(
     try:
         _check_quorum(change, ensemble, statuses, synced_voters)
         _check_promoted(change, ensemble)
-        _check_joining({server_id: statuses[server_id] for server_id in joining_servers}, force=force)
+        _check_joining(joining_servers, statuses)
     except InvalidChangeError as error:
         return msgspec.structs.replace(preview, refusal=error.info)
-    warnings = [
-        f"Zooscope cannot check server {server_id}. {_USED_DIRECTORY_WARNING} Until it joins, it counts as down."
-        for server_id in joining_servers
-        if statuses[server_id].can_force
-    ]
-    return msgspec.structs.replace(preview, warnings=warnings)
+    return preview
 
 
 def check_connect_string(change: MembershipChange, ensemble: Ensemble, hosts: ConnectString, *, secure: bool) -> str:
@@ -320,13 +314,17 @@ def _check_promoted(change: MembershipChange, ensemble: Ensemble) -> None:
             )
 
 
-def _check_joining(statuses: Mapping[str, MemberStatus], *, force: bool) -> None:
-    for server_id, status in statuses.items():
-        if not status.in_sync and not (force and status.can_force):
+def _check_joining(joining_servers: Mapping[str, JoiningServer], statuses: Mapping[str, MemberStatus]) -> None:
+    """Reject a server that is not in sync, even if it only fails to respond.
+
+    A server with a higher epoch repeats its election without a pause, so it is often too busy for a probe.
+    """
+    for server_id, probe in joining_servers.items():
+        if not statuses[server_id].in_sync:
             raise InvalidChangeError(
                 "invalid-state",
-                f"Server {server_id} {status.message}, so nothing was changed.",
-                f"{_JOINING_HINT} {_USED_DIRECTORY_WARNING}",
+                f"Server {server_id} {statuses[server_id].message}, so nothing was changed.",
+                f"{_JOINING_HINT} {_USED_DIRECTORY_WARNING}" + ("" if probe.mode else f" {_UNREACHABLE_HINT}"),
             )
 
 
@@ -360,10 +358,8 @@ def _joining_status(spec: ServerSpec, ensemble: Ensemble, probe: JoiningServer) 
         return MemberStatus("responds but has no leader")
     if probe.mode == "mute":
         return MemberStatus("responds but rejects srvr")
-    if probe.mode == "silent":
-        return MemberStatus("responded earlier, but does not respond now")
     if not probe.mode:
-        return MemberStatus(f"does not respond: {probe.reason or 'reason unknown'}", can_force=True)
+        return MemberStatus(f"does not respond: {probe.reason or 'reason unknown'}")
     description = "is a follower" if probe.mode == "follower" else "is an observer"
     leader = ensemble.servers.get(ensemble.leader)
     leader_zxid = int(leader.zxid, 16) if leader is not None and leader.zxid else None
@@ -455,9 +451,6 @@ class ReconfigCommands:
         self._ensemble = ensemble
         self._tls = tls
         self._disabled_by_session: dict[int, bool] = {}  # A cache with one entry, for the current session.
-        # A server with a higher epoch repeats its election without a pause, so it can be too busy for a probe. That
-        # must not make it look unreachable, because an unreachable server can be added by force.
-        self._reached_addresses: deque[tuple[str, int]] = deque(maxlen=MAX_SERVERS_PER_CHANGE)
 
     def register(self, dispatcher: Dispatcher) -> None:
         dispatcher.register(calls.ENSEMBLE_PREVIEW, self.preview)
@@ -485,7 +478,6 @@ class ReconfigCommands:
         if await self._is_disabled(change.before):
             return msgspec.structs.replace(preview, refusal=_disabled_error("Nothing can be changed.").info)
         warnings = [
-            *preview.warnings,
             check_connect_string(change, self._ensemble(), self._client.session.hosts, secure=self._tls is not None),
             await self._check_acl(),
         ]
@@ -505,6 +497,8 @@ class ReconfigCommands:
             )
         change, preview = await self._plan_and_preview(request)
         if preview.refusal is not None:
+            if await self._is_disabled(change.before):
+                raise _disabled_error("Nothing was changed.")
             raise CommandError(preview.refusal.code, preview.refusal.message, preview.refusal.hint)
         reconfig_request = Reconfig(change.joining, change.leaving, change.before.version)
         try:
@@ -526,7 +520,7 @@ class ReconfigCommands:
             raise CommandError(error_info.code, error_info.message, error_info.hint) from None
         probes = await asyncio.gather(*map(self._probe_untrusted, request.add))
         joining_servers = dict(zip((spec.id for spec in request.add), probes, strict=True))
-        return change, preview_change(change, self._ensemble(), joining_servers, request.force)
+        return change, preview_change(change, self._ensemble(), joining_servers)
 
     async def probe(self, spec: ServerSpec) -> JoiningServer:
         """Send ``srvr`` to a joining server's client port.
@@ -549,14 +543,9 @@ class ReconfigCommands:
         loop = asyncio.get_running_loop()
         respond_at = loop.time() + FAILED_PROBE_DELAY_SECONDS
         status = await self.probe(spec)
-        address = (spec.host.lower(), spec.client_port)
         if status.mode:
-            if address not in self._reached_addresses:
-                self._reached_addresses.append(address)
             return status
         logger.info("Joining server %s does not respond at %s: %s", spec.id, spec.host, status.reason)
-        if address in self._reached_addresses:
-            return JoiningServer("silent")
         await asyncio.sleep(respond_at - loop.time())
         return JoiningServer(
             reason=f"no ZooKeeper server on client port {spec.client_port}; see Zooscope's log for details"

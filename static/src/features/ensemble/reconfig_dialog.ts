@@ -12,7 +12,7 @@ import { AppComponent } from "../../ui/app_component";
 import { IntervalController } from "../../ui/clock";
 import { Dialog } from "../../ui/dialog";
 import { FormController, messageDialog, note, errorNote, scrollIntoView } from "../../ui/form";
-import { checkbox, type Choice, radioGroup, textField } from "../../ui/form_fields";
+import { type Choice, radioGroup, textField } from "../../ui/form_fields";
 import { icon } from "../../ui/icons";
 import {
   createNewServer,
@@ -162,7 +162,7 @@ export class ReconfigDialog extends Dialog {
         ${draft.members.map((member) => renderMember(member, draft, preview, onEdit))}
       </ul>
       ${newServer} ${draft.hasChanges && draft.isValid ? this.renderPreview(preview) : nothing} ${rejectionNote}
-      ${this.renderRecoveryOptions(draft, preview)}`;
+      ${this.renderReloadButton()}`;
     return this.form.render(fields, { label: draft.describe() });
   }
 
@@ -184,20 +184,11 @@ export class ReconfigDialog extends Dialog {
       ${warnings.length ? html`<div class="reconfig-warnings" role="alert" ${ref(onAppear)}>${warnings}</div>` : nothing}`;
   }
 
-  /** Offers to reload after a concurrent change to the configuration, or to add an unresponsive server anyway. */
-  private renderRecoveryOptions(draft: ReconfigDraft, preview: ReconfigPreview): TemplateResult {
-    const errorCode = (this.form.error ?? this.rejection)?.code;
-    const { newServer, force } = draft.edits;
+  /** Offers to reload after a concurrent change to the configuration. */
+  private renderReloadButton(): TemplateResult | typeof nothing {
+    if ((this.form.error ?? this.rejection)?.code !== "wrong-version") return nothing;
     const reload = () => void this.loadConfiguration.run();
-    const reloadButton = html`<button type="button" class="btn-text" @click=${reload}>
-      Reload the configuration
-    </button>`;
-    const forceHint = "Only if it starts with an empty dataDir and dataLogDir.";
-    const forceCheckbox = checkbox("Add anyway", forceHint, force, (value) => this.edit(draft.with({ force: value })));
-    const canForce = newServer !== null && preview.member_status[newServer.values.id]?.can_force;
-    // Checking the box clears the error, but the box must stay visible.
-    const offersForce = canForce && (errorCode === "invalid-state" || force);
-    return html`${errorCode === "wrong-version" ? reloadButton : nothing} ${offersForce ? forceCheckbox : nothing}`;
+    return html`<button type="button" class="btn-text" @click=${reload}>Reload the configuration</button>`;
   }
 }
 
@@ -291,8 +282,7 @@ function renderFields(
   onEdit: (draft: ReconfigDraft) => void,
 ): TemplateResult {
   const update = (newServer: NewServerInput) => onEdit(draft.with({ newServer }));
-  // `force` is the "Add anyway" checkbox for a new server that does not respond. It is reset with the server.
-  const discard = () => onEdit(draft.with({ newServer: null, force: false }));
+  const discard = () => onEdit(draft.with({ newServer: null }));
   const renderField = (field: NewServerField, label: string, hint: string) =>
     textField({
       label,

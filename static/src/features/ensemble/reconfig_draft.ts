@@ -74,8 +74,6 @@ export type MemberChange = "remove" | MemberRole;
 interface ReconfigEdits {
   readonly memberChanges: ReadonlyMap<string, MemberChange>;
   readonly newServer: NewServerInput | null;
-  /** Whether to add the new server even if it does not respond. */
-  readonly force: boolean;
 }
 
 /** The user's edits to the ensemble's configuration, before they are sent as a reconfig request. Immutable. */
@@ -84,7 +82,7 @@ export class ReconfigDraft {
     /** The version of the configuration on which the edits are based. */
     readonly version: string,
     readonly members: readonly ServerSpec[],
-    readonly edits: ReconfigEdits = { memberChanges: new Map(), newServer: null, force: false },
+    readonly edits: ReconfigEdits = { memberChanges: new Map(), newServer: null },
   ) {}
 
   get hasChanges(): boolean {
@@ -104,18 +102,18 @@ export class ReconfigDraft {
     const memberChanges = new Map(this.edits.memberChanges);
     if (change === null || change === (member.role ?? "participant")) memberChanges.delete(member.id);
     else memberChanges.set(member.id, change);
-    return this.with({ memberChanges, force: false });
+    return this.with({ memberChanges });
   }
 
   toRequest(): Required<Reconfigure> {
-    const { memberChanges, newServer, force } = this.edits;
+    const { memberChanges, newServer } = this.edits;
     const remove: string[] = [];
     const roles: Record<string, MemberRole> = {};
     for (const [id, change] of memberChanges) {
       if (change === "remove") remove.push(id);
       else roles[id] = change;
     }
-    return { version: this.version, add: newServer ? [toServerSpec(newServer)] : [], remove, roles, force };
+    return { version: this.version, add: newServer ? [toServerSpec(newServer)] : [], remove, roles };
   }
 
   /** Names a single change, such as "Add server 4", or counts several. */

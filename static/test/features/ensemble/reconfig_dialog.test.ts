@@ -136,7 +136,7 @@ describe("ReconfigDialog", () => {
     const dialog = await openDialog((request) => previewWith(request, { version: "0x5" }), acceptReconfig);
     await editMember(dialog, "Remove server 3");
     await submit(dialog, "Remove server 3");
-    expect(sentChanges(dialog)).toEqual([{ version: "0x5", add: [], remove: ["3"], roles: {}, force: false }]);
+    expect(sentChanges(dialog)).toEqual([{ version: "0x5", add: [], remove: ["3"], roles: {} }]);
     expect(dialog.services.dialogs.current).toBeNull();
     expect(dialog.services.toasts.items.map(({ title }) => title)).toEqual(["Remove server 3: done."]);
   });
@@ -156,32 +156,15 @@ describe("ReconfigDialog", () => {
     expect(dialog.button("Reconfigure").disabled).toBe(true);
   });
 
-  it("allows adding a server that does not respond only if forced", async () => {
+  it("does not add a server that does not respond", async () => {
     const dialog = await openDialog();
     await dialog.click("Add server");
-    // The fake backend refuses a host that ends in ".9" as unreachable, unless the change is forced.
+    // The fake backend refuses a host that ends in ".9" as unreachable.
     await dialog.fill("Host", "10.0.0.9");
     await advance(dialog);
     expect(dialog.text(".note")).toContain("does not respond: connection refused");
     expect(dialog.button("Add server 4").disabled).toBe(true);
-    // Check "Add anyway".
-    dialog.find("input[type=checkbox]").click();
-    await advance(dialog);
-    expect(dialog.button("Add server 4").disabled).toBe(false);
-  });
-
-  it("does not offer to force a server that responds and is not in sync", async () => {
-    const preview = {
-      member_status: { 4: { message: "responds but has no leader" } },
-      refusal: { code: "invalid-state", message: "Server 4 responds but has no leader.", hint: "" },
-    };
-    const dialog = await openDialog((request) => previewWith(request, preview));
-    await dialog.click("Add server");
-    await dialog.fill("Host", "zk4.example.internal");
-    await advance(dialog);
-    expect(dialog.text(".note")).toContain("has no leader");
-    expect(dialog.text()).not.toContain("Add anyway");
-    expect(dialog.button("Add server 4").disabled).toBe(true);
+    expect(dialog.text()).not.toContain("anyway");
   });
 
   it("adds a reachable server with the next ID and the ports of the other members", async () => {

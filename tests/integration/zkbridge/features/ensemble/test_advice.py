@@ -71,22 +71,27 @@ def test_follower_without_a_vote_never_passes_for_a_voter(make_ensemble: Factory
         assert "myid" in restart["message"]
 
 
-def test_server_with_a_used_data_directory_is_not_added_even_if_forced(make_ensemble: Factory, tmp_path: Path) -> None:
+def test_server_with_a_used_data_directory_is_not_added(make_ensemble: Factory, tmp_path: Path) -> None:
     ensemble = make_ensemble(3)
     ensemble.allow_reconfig()
     with Zooscope(tmp_path, "--zookeeper", ensemble.hosts, "--allow-changes") as zooscope:
         zooscope.cli.wait_until_recording()
         plan = ensemble.plan = ensemble.plan.with_extra_server()
         plan.write_server(4, {number: plan.spec(number, "participant") for number in range(1, 5)})
-        request = build_addition(zooscope, ensemble, "4") | {"force": True}
-        preview = zooscope.admin.post("/api/ensemble/preview", request)[1]
-        assert (preview.get("refusal"), preview["member_status"]["4"]["can_force"]) == (None, True)
+        request = build_addition(zooscope, ensemble, "4")
+        status, error = zooscope.admin.post("/api/ensemble/reconfig", request)
+        assert status == 409, error
+        assert zooscope.admin.post("/api/ensemble/reconfig", request | {"force": True})[0] == 400
 
         (ensemble.home("4") / "data/version-2").mkdir()
         for name in ("acceptedEpoch", "currentEpoch"):
             (ensemble.home("4") / "data/version-2" / name).write_text("50")
         ensemble.launch("4")
-        wait_for("the server responds", lambda: zooscope.admin.post("/api/ensemble/preview", request)[1].get("refusal"))
+
+        def read_status() -> Any:
+            return zooscope.admin.post("/api/ensemble/preview", request)[1]["member_status"]["4"]["message"]
+
+        wait_for("the server responds", lambda: "has no leader" in read_status())
         assert zooscope.admin.post("/api/ensemble/reconfig", request)[0] == 409
         assert len(zooscope.admin.post("/api/ensemble/preview", {})[1]["before"]) == 3
 

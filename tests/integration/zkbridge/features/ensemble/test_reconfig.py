@@ -211,13 +211,13 @@ async def test_disabled_reconfiguration_is_detected_with_one_request(
             return await original_write(request)
 
         monkeypatch.setattr(bridge.client, "write", counting_write)
-        for params in ({}, {"add": [spec], "force": True}):
+        for params in ({}, {"add": [spec]}):
             refusal = (await bridge.preview(**params)).refusal
             assert refusal is not None, refusal
             assert refusal.code == "unsupported", refusal
             assert "reconfigEnabled" in refusal.message, refusal
         assert len(requests) == 1, "the request that detects reconfigEnabled must be sent only once"
-        error = await bridge.expect_error("ensemble.reconfig", add=[spec], force=True)
+        error = await bridge.expect_error("ensemble.reconfig", add=[spec])
         assert error.code == "unsupported", error
         assert "reconfigEnabled" in error.message, error
         assert "every server" in error.hint
@@ -324,7 +324,7 @@ async def test_change_that_would_lose_the_quorum_is_rejected(
     assert preview.refusal is not None
     assert preview.refusal.code == "would-lose-quorum"
     assert f"server {first} is down" in preview.refusal.message
-    assert (await bridge.expect_error("ensemble.reconfig", remove=[second], force=True)).code == "would-lose-quorum"
+    assert (await bridge.expect_error("ensemble.reconfig", remove=[second])).code == "would-lose-quorum"
     ensemble_of_three.launch(first)
     await bridge.wait_for_members("1", "2", "3")
     assert await bridge.version() == version, "the configuration must not change"

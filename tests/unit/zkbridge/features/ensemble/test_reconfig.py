@@ -188,36 +188,31 @@ def test_synced_joining_server_counts_toward_the_new_quorum() -> None:
     ],
 )
 @pytest.mark.parametrize("role", ["participant", "observer"])
-def test_responding_server_that_is_not_in_sync_is_rejected_even_if_forced(
-    probe: JoiningServer, message: str, role: str
-) -> None:
+def test_responding_server_that_is_not_in_sync_is_rejected(probe: JoiningServer, message: str, role: str) -> None:
     change = plan_change(THREE_VOTERS, Reconfigure(add=[spec(4, role), spec(5, "observer")]))
-    preview = preview_change(change, ALL_UP, {"5": JoiningServer(), "4": probe}, force=True)
+    preview = preview_change(change, ALL_UP, {"5": IN_SYNC, "4": probe})
     assert preview.refusal is not None
     assert preview.refusal.code == "invalid-state"
     assert message in preview.refusal.message
     assert "empty dataLogDir" in preview.refusal.hint
-    assert not preview.member_status["4"].can_force
+    assert "zkCli.sh" not in preview.refusal.hint
 
 
-def test_unreachable_joining_server_is_rejected_unless_forced() -> None:
+def test_unreachable_joining_server_is_rejected() -> None:
     change = plan_change(THREE_VOTERS, Reconfigure(add=[spec(4)]))
     probes = {"4": JoiningServer(reason="connection refused at its client port 2004")}
     preview = preview_change(change, ALL_UP, probes)
     assert preview.refusal is not None
-    assert (preview.refusal.code, preview.member_status["4"].can_force) == ("invalid-state", True)
+    assert preview.refusal.code == "invalid-state"
     assert "does not respond: connection refused" in preview.member_status["4"].message
-    forced = preview_change(change, ALL_UP, probes, force=True)
-    assert forced.refusal is None
-    assert "replace the whole tree" in forced.warnings[0]
-    two_up = ensemble(s1="down", s2="leading", s3="following")
-    assert preview_change(change, two_up, probes, force=True).refusal.code == "would-lose-quorum"  # type: ignore[union-attr]
+    for condition in ("zkCli.sh reconfig", "empty directories", "srvr"):
+        assert condition in preview.refusal.hint
 
 
 def test_observer_without_a_leader_is_not_promoted() -> None:
     change = plan_change(configuration(*["participant"] * 3, "observer"), Reconfigure(roles={"4": "participant"}))
     servers = ensemble(s1="following", s2="leading", s3="following", s4="looking")
-    refusal = preview_change(change, servers, {}, force=True).refusal
+    refusal = preview_change(change, servers, {}).refusal
     assert refusal is not None
     assert refusal.code == "invalid-state"
 
@@ -246,14 +241,13 @@ states = st.sampled_from(["following", "looking", "down", "unknown"])
 
 
 @given(roles, st.data())
-def test_accepted_change_keeps_a_quorum_even_if_forced(peer_types: list[str], data: st.DataObject) -> None:
+def test_accepted_change_keeps_a_quorum(peer_types: list[str], data: st.DataObject) -> None:
     config = configuration(*peer_types)
     server_ids = list(config.specs)
     request = Reconfigure(
         remove=data.draw(st.lists(st.sampled_from(server_ids), unique=True)),
         add=[spec(9, data.draw(st.sampled_from(["participant", "observer"])))] if data.draw(st.booleans()) else [],
         roles=data.draw(st.dictionaries(st.sampled_from(server_ids), st.sampled_from(["participant", "observer"]))),
-        force=data.draw(st.booleans()),
     )
     roles_by_server = {f"s{server_id}": data.draw(states) for server_id in server_ids}
     if config.voters:
@@ -266,7 +260,7 @@ def test_accepted_change_keeps_a_quorum_even_if_forced(peer_types: list[str], da
         server.id: data.draw(st.sampled_from([IN_SYNC, JoiningServer(), JoiningServer("looking")]))
         for server in request.add
     }
-    preview = preview_change(change, ensemble(**roles_by_server), probes, request.force)
+    preview = preview_change(change, ensemble(**roles_by_server), probes)
     serving = {
         server_id for server_id in change.voters if roles_by_server.get(f"s{server_id}") in ("leading", "following")
     }

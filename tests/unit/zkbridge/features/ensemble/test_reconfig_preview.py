@@ -75,13 +75,3 @@ async def test_preview_reports_the_state_of_a_zookeeper_server() -> None:
     async with fake_server(respond_with(SRVR % (b"3.8.0", b"follower"))) as port:
         message, _ = await SingleServerCommands().preview_port(port)
     assert message == "is a follower, in sync"
-
-
-async def test_server_that_has_responded_cannot_be_forced_when_it_misses_a_probe() -> None:
-    handlers = iter([respond_with(b"This ZooKeeper instance is not currently serving requests\n")])
-    commands = SingleServerCommands()
-    async with fake_server(lambda reader, writer: next(handlers, never_respond)(reader, writer)) as port:
-        request = Reconfigure(add=[ServerSpec("2", "127.0.0.1", 1, 2, port)], force=True)
-        previews = [await commands.preview(request), await commands.preview(request)]
-        unknown = await SingleServerCommands().preview(request)
-    assert [preview.member_status["2"].can_force for preview in (*previews, unknown)] == [False, False, True]
