@@ -57,6 +57,7 @@ class Configuration:
     home: Path
     state_dir: Path
     database: dict[str, Any]
+    has_cluster_keys: bool  # False if the only cluster has a default name, which its bridge need not share.
     secret_key_file: Path
     secret_key: str
     metrics_token: str
@@ -126,6 +127,7 @@ def load(environ: Mapping[str, str], role: Role = Role.WEB) -> Configuration:
         home=get_home(environ),
         state_dir=state_dir,
         database=database,
+        has_cluster_keys=bool(get_file(environ) or environ.get("ZOOSCOPE_NAME", "").strip()),
         secret_key_file=secret_key_file,
         secret_key=secret_key,
         metrics_token=metrics_token,

@@ -32,6 +32,7 @@ STATE_DIR = _configuration.state_dir
 SECRET_KEY_FILE = _configuration.secret_key_file
 # With the Connect form, this can be empty, and `dashboard.live.connections` replaces it while the process runs.
 CLUSTERS = _configuration.clusters
+HAS_CLUSTER_KEYS = _configuration.has_cluster_keys
 CONNECT_SOCKET = _configuration.connect_socket
 CONFIG_FILE = _configuration.original_file
 # Without a lab, its pages, API operations and permissions do not exist.

@@ -50,6 +50,7 @@ class BridgeConfig:
         socket: The Unix socket that web processes connect to.
         allow_changes: Whether users may write to the cluster.
         remote: The settings for connections from web processes on other hosts, or None if all web processes are local.
+        key: The cluster's key, or "" if none is configured. A web process refuses a bridge with another key.
     """
 
     name: str
@@ -65,6 +66,7 @@ class BridgeConfig:
     binding: Binding | None = None
     unused_state: tuple[UnusedState, ...] = ()
     protected: tuple[str, ...] = ()
+    key: str = ""
 
 
 class Features:
@@ -197,6 +199,7 @@ class Bridge:
             context.name,
             self.services.clock(),
             lab=context.profile.is_managed,
+            name=self._config.key,
             hidden=list(context.hidden.hidden),
             redacted=list(context.hidden.redacted),
             binding=self._config.binding,

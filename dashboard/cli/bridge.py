@@ -104,6 +104,7 @@ def bridge(
     ignore_netrc()
     config = BridgeConfig(
         name=selected.title,
+        key="" if kind == "unnamed-run" else selected.name,
         socket=Path(socket or selected.socket).absolute(),
         connection=connection,
         hidden=PathFilter(selected.hidden, selected.redacted),

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 import msgspec
+from django.conf import settings
 from websockets.asyncio.client import ClientConnection, connect, unix_connect
 from websockets.exceptions import ConnectionClosed, InvalidHandshake, InvalidMessage
 
@@ -458,6 +459,11 @@ class _BridgeLink:
             if isinstance(frame, Hello):
                 if frame.protocol != PROTOCOL_VERSION:
                     return "protocol version mismatch. Run the same Zooscope version on both hosts"
+                if settings.HAS_CLUSTER_KEYS and frame.name not in ("", self._cluster.name):
+                    return (
+                        f"it serves the cluster {frame.name!r}, not {self._cluster.name!r}. Check 'addresses' or "
+                        "'socket', and give both sides the same key"
+                    )
                 if not _enforces_visibility(frame, self._cluster):
                     return "it does not hide or redact all the paths configured here. Give both the same settings"
                 # The frame is forwarded to browsers, which must not learn which paths are hidden or redacted.

@@ -299,7 +299,17 @@ def parse_clusters(document: Mapping[str, Any], file_name: str, directory: str) 
         raise ConfigError(f"{file_name} defines no cluster. Add a [clusters.NAME] table.")
     if len(tables) > MAX_CLUSTERS:
         raise ConfigError(f"{file_name} has {len(tables)} clusters, but the maximum is {MAX_CLUSTERS}.")
-    return tuple(_from_table(name, table, file_name, directory) for name, table in tables.items())
+    clusters = tuple(_from_table(name, table, file_name, directory) for name, table in tables.items())
+    owners: dict[tuple[str, int] | None, str] = {}  # Sharing a bridge would expose one cluster to the other's users.
+    for cluster in clusters:
+        for address in cluster.bridges.addresses if cluster.bridges else ():
+            owner = owners.setdefault(split_host_port(address.lower()), cluster.name)
+            if owner != cluster.name:
+                raise ConfigError(
+                    f"{format_location(file_name, cluster.name, 'addresses', 'bridges')}: {address} is a bridge of "
+                    f"the cluster {owner}. Give each cluster its own port, in both listen and addresses."
+                )
+    return clusters
 
 
 def from_variables(environ: Mapping[str, str], title: str, directory: str) -> Cluster:

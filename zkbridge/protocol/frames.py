@@ -152,7 +152,7 @@ class Hello(Message, frozen=True, tag_field="type", tag="hello"):
     read_only: bool = False
     """True if Zooscope was started without ``--allow-changes``. No user can then change the tree."""
     name: str = ""
-    """The cluster's name in URLs, if there are several clusters."""
+    """The cluster's name in URLs, if there are several clusters. A bridge sends its key, if one is configured."""
     clusters: list[ClusterTitle] = []
     """All clusters that the user is allowed to view. Empty if there is only one."""
     hidden: list[str] = []

@@ -135,7 +135,8 @@ class StreamServer:
                 self._tls_listener = _TlsListener(address)
             except OSError as error:
                 message = f"Cannot listen on {self._remote_settings.listen}: {error.strerror or error}."
-                raise ListenError(f"{message} Check 'listen' in the cluster's 'bridges' table.") from None
+                hint = "Check 'listen' in the cluster's 'bridges' table. If you change it, change 'addresses' too."
+                raise ListenError(f"{message} {hint}") from None
             tls_server = await serve(
                 self._serve, sock=self._tls_listener, ssl=context, open_timeout=HANDSHAKE_TIMEOUT_SECONDS, **options
             )

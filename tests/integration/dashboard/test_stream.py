@@ -148,6 +148,16 @@ def test_documented_example_client_works(stack: Stack) -> None:
         process.wait()
 
 
+def test_web_process_refuses_the_bridge_of_another_cluster() -> None:
+    stack = Stack("127.0.0.1:1")
+    try:
+        stack.start(bridge=False)
+        stack.launch_bridge("", "--name", "other")
+        wait_for("the bridge is refused", lambda: "cluster 'other', not 'tested'" in stack.log("web"))
+    finally:
+        stack.stop()
+
+
 def test_second_bridge_on_same_socket_exits_with_error(stack: Stack) -> None:
     wait_for("the bridge listens", lambda: (stack.directory / "bridge.sock").exists())
     first = stack.process("bridge")

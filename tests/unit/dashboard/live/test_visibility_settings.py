@@ -1,8 +1,9 @@
-"""Test that a web process uses a bridge only if the bridge hides and redacts the configured paths."""
+"""Test that a web process uses a bridge only if it has the configured key, and hides the configured paths."""
 
 from __future__ import annotations
 
 import pytest
+from django.test import override_settings
 
 from dashboard.live.hub import Hub
 from tests.support.polling import wait_until
@@ -31,6 +32,23 @@ async def test_bridge_must_enforce_the_configured_paths(
     finally:
         browser.task.cancel()
         await hub.stop()
+
+
+@pytest.mark.parametrize(
+    ("is_configured", "bridge_key", "state"),
+    [(True, "prod", "down"), (True, "dev", "up"), (True, "", "up"), (False, "prod", "up")],
+)
+async def test_bridge_of_another_cluster_is_refused(
+    bridge: FakeBridge, is_configured: bool, bridge_key: str, state: str
+) -> None:
+    bridge.hello_fields = {"name": bridge_key}
+    hub = Hub(Cluster("dev", socket=str(bridge.path)))
+    with override_settings(HAS_CLUSTER_KEYS=is_configured):
+        hub.start()
+        try:
+            assert await hub.wait_for_bridge_state(5) == state
+        finally:
+            await hub.stop()
 
 
 async def test_first_hello_ends_outdated_invites_and_shows_unused_state_only_to_admins(bridge: FakeBridge) -> None:

@@ -332,6 +332,13 @@ def test_error_for_invalid_alert_rule_includes_the_key(lines: str, expected_mess
 BRIDGES = "bridges = {ca = 'a', certificate = 'c', key = 'k', listen = 'here:1'"
 
 
+def test_clusters_can_share_servers_but_not_a_bridge() -> None:
+    table = f"zookeeper = 'zk'\n{BRIDGES}, addresses ="
+    text = f"[clusters.a]\n{table} ['one:1', 'two:1']}}\n[clusters.b]\n{table} ['one:2', 'TWO:PORT']}}"
+    assert "[clusters.b.bridges], addresses: TWO:1 is" in get_parse_error(text.replace("PORT", "1"))
+    assert len(parse_clusters(tomllib.loads(text.replace("PORT", "2")), "file", "/")) == 2
+
+
 @pytest.mark.parametrize(
     ("lines", "expected_message"),
     [
