@@ -79,7 +79,7 @@ class General(msgspec.Struct, frozen=True):
     directory of the SQLite database, the secret key and the bridge sockets: by default, `state/web` in `ZOOSCOPE_HOME`.
     `serve` ignores it. If it is set, `bridge` stores a history only with `--data-dir` or a `history_dir`."""
     secret_key_file: AbsolutePath = ""
-    """File with the key that signs sessions and invite links. Defaults to `secret-key` in `ZOOSCOPE_STATE_DIR`. The
+    """File with the key that signs sessions. Defaults to `secret-key` in `ZOOSCOPE_STATE_DIR`. The
     file is created if it does not exist."""
     database_password_file: FilePath = ""
     """File with the PostgreSQL password. It overrides a password in `DATABASE_URL`."""
