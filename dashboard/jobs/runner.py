@@ -15,6 +15,7 @@ from msgspec.structs import replace
 from dashboard.audit import audit_log
 from dashboard.audit.audit_log import Result
 from dashboard.audit.models import AuditEntry
+from dashboard.core.errors import DATABASE_ERRORS, explain_exception
 from dashboard.core.limits import Ticket, WorkQueue
 from dashboard.jobs.context import (
     BridgeClient,
@@ -26,7 +27,7 @@ from dashboard.jobs.context import (
     format_znodes,
     shorten,
 )
-from dashboard.jobs.interruption import TEMPORARY_ACL_ENTRY
+from dashboard.jobs.interruption import TEMPORARY_ACL_ENTRY, format_interruption_hint
 from dashboard.jobs.models import Job
 from dashboard.jobs.store import PlanPages, build_audit_response, save_outcome, save_progress, should_stop
 from dashboard.live.bridge_connection import CallError
@@ -162,6 +163,10 @@ async def _run_work(job: Job, work: JobWork, context: JobContext, slot: Ticket) 
         message = f"{progress}. The outcome for {error.size:,} more is unknown. {await _describe_current_state(work)}"
         hint = "Check the current state before you retry."
         return Outcome("unknown", message, ErrorInfo("unknown", "The response to a batch was lost.", hint))
+    except DATABASE_ERRORS as error:  # A job reads its plan and checks its user's access between batches.
+        logger.warning("Job %s (%s) has lost the database: %s", job.pk, job.kind, error)
+        hint = f"The job stopped. Wait for the database. {format_interruption_hint(job.kind, job.parameters)}"
+        return Outcome("failed", f"{work.format_progress()}.", replace(explain_exception(error), hint=hint))
     except Exception:
         logger.exception("Job %s (%s) failed unexpectedly", job.pk, job.kind)
         hint = "See the web process log for details."

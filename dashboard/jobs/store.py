@@ -51,7 +51,7 @@ CONFIGURED_AT = timezone.now()
 
 ABANDONED = ErrorInfo(
     "unknown",
-    "The web process exited while this job was running. Steps after the last progress update are unknown.",
+    "The job's web process exited or lost its database. Steps after the last progress update are unknown.",
 )
 
 DRY_RUN_USED = ErrorInfo(

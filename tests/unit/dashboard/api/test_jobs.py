@@ -14,7 +14,7 @@ from uuid import uuid4
 import pytest
 from asgiref.sync import sync_to_async
 from django.contrib.auth.models import Group
-from django.db import IntegrityError
+from django.db import IntegrityError, OperationalError
 from django.utils import timezone
 
 from dashboard.accounts.models import Grant
@@ -321,6 +321,18 @@ async def test_unexpected_error_ends_job_as_unknown(operator: SignedInUser, hub:
     hub.before_batch = explode
     job = await apply_job(operator, "/api/jobs/delete", DELETE)
     assert job["state"] == "unknown"
+    assert "internal detail" not in json.dumps(job)
+
+
+async def test_database_outage_fails_job_and_reports_progress(operator: SignedInUser, hub: FakeTree) -> None:
+    def lose_database(ops: list[Operation]) -> None:
+        if len(hub.batches) > 1:
+            raise OperationalError("internal detail")
+
+    hub.before_batch = lose_database
+    job = await apply_job(operator, "/api/jobs/delete", DELETE)
+    assert (job["state"], job["problem"]["code"]) == ("failed", "database-unavailable")
+    assert 0 < job["done"] < job["total"]
     assert "internal detail" not in json.dumps(job)
 
 
