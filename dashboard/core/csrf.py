@@ -8,6 +8,7 @@ That page saves the token in ``localStorage`` (see ``static/src/api/csrf.ts``). 
 the cookies alone never authorize a write.
 """
 
+import logging
 from collections.abc import Awaitable, Callable
 from typing import Any, cast
 
@@ -18,6 +19,8 @@ from django.middleware.csrf import CsrfViewMiddleware
 from django.utils.crypto import constant_time_compare, get_random_string, salted_hmac
 
 from dashboard.core import errors
+
+logger = logging.getLogger(__name__)
 
 # The token is an HMAC of a seed, which is stored in the session under this key. The seed itself cannot serve as the
 # token, because a viewer's session data is stored in a cookie that is not encrypted.
@@ -71,6 +74,7 @@ def verify_request(request: HttpRequest) -> None:
     """
     origin = request.headers.get("Origin")
     if origin is not None and origin not in _get_trusted_origins(request):
+        logger.warning("Rejected the origin %.100r, which is in neither ZOOSCOPE_URL nor ZOOSCOPE_ORIGINS", origin)
         raise errors.RequestError(errors.CSRF_BAD_ORIGIN)
     token = request.headers.get("X-CSRFToken") or request.POST.get("csrfmiddlewaretoken", "")
     seed = request.session.get(SEED_SESSION_KEY)

@@ -54,7 +54,8 @@ _DEFAULT_MESSAGES = {
 CSRF_BAD_ORIGIN = ErrorInfo(
     "not-permitted",
     "The request failed the CSRF origin check.",
-    "Reload the page and try again. If the error persists, set ZOOSCOPE_URL to the URL in your browser.",
+    "Reload the page and try again. If the error persists, set ZOOSCOPE_URL to the URL in your browser. If a proxy "
+    "rewrites the Origin header, add the origin that the log names to ZOOSCOPE_ORIGINS.",
 )
 
 CSRF_BAD_TOKEN = ErrorInfo(

@@ -78,6 +78,14 @@ async def test_cross_site_request_is_rejected(operator: SignedInUser, hub: FakeH
     assert await audit_entries() == []
 
 
+async def test_rejected_origin_is_logged_and_explained(
+    operator: SignedInUser, caplog: pytest.LogCaptureFixture
+) -> None:
+    response = await operator.post("/api/nodes", headers={"Origin": "http://rewritten.example"})
+    assert "ZOOSCOPE_ORIGINS" in response.json()["problem"]["hint"]
+    assert "http://rewritten.example" in caplog.text
+
+
 async def test_own_origin_is_accepted(operator: SignedInUser) -> None:
     assert (await operator.post("/api/nodes", headers={"Origin": "http://testserver"})).status_code == 201
 
