@@ -65,7 +65,10 @@ def _is_lost(difference: Difference, get: Callable[[str], Znode | None]) -> bool
     if new is None:
         # A real deletion would have raised the parent's pzxid above the czxid of the deleted znode.
         parent = get(parent_of(difference.path))
-        return parent is not None and not parent.is_unreadable and parent.pzxid < old.czxid
+        if parent is None or parent.is_unreadable:
+            return False
+        # No client's transaction has the counter 0. `datadir recover` uses it, but only to delete ephemeral znodes.
+        return parent.pzxid < old.czxid or (parent.pzxid % 2**32 == 0 and not old.owner)
     if new.is_unreadable:  # The Stat is unknown.
         return False
     if new.czxid != old.czxid:

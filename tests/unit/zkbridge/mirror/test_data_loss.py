@@ -57,6 +57,13 @@ def test_missing_znode_is_data_loss_unless_parent_pzxid_is_newer() -> None:
     )
 
 
+def test_closed_sessions_of_a_restore_explain_only_missing_ephemeral_znodes() -> None:
+    start_of_epoch = 1_001 << 32
+    assert "missing" in get_loss_message(ZNODE, None, parent_pzxid=start_of_epoch)
+    assert get_loss_message(msgspec.structs.replace(ZNODE, owner=7), None, parent_pzxid=start_of_epoch) == ""
+    assert get_loss_message(ZNODE, None, parent_pzxid=start_of_epoch + 1) == ""
+
+
 def test_system_znodes_are_ignored() -> None:
     assert get_loss_message(ZNODE, msgspec.structs.replace(ZNODE, mtime=9), path="/zookeeper/config") == ""
     assert get_loss_message(ZNODE, msgspec.structs.replace(ZNODE, mtime=9), path="/zookeepers") != ""

@@ -93,6 +93,20 @@ def test_history_follows_a_restore_into_a_later_epoch(make_ensemble: Factory, tm
         assert b"lost data after this time" in cli.run(f"restore /app --at {before} --delete -y").stderr
 
 
+def test_closing_the_sessions_of_a_backup_does_not_hide_lost_znodes(make_ensemble: Factory, tmp_path: Path) -> None:
+    ensemble = make_ensemble(1)
+    cli = Client(tmp_path / "home")
+    with Zooscope(cli.home, "--zookeeper", ensemble.hosts), ensemble.client(10) as client:
+        client.create("/app/member", ephemeral=True, makepath=True)
+        run_datadir("recover", ensemble.home("1") / "data", "--output", tmp_path / "backup", "--close-sessions")
+        client.create("/app/new", b"lost")
+        wait_for_value(cli, "/app/new", b"lost")
+        replace_data(ensemble, tmp_path / "backup")
+        export = tmp_path / "lost.ndjson"
+        wait_for("the loss is accepted", lambda: cli.run(f"accept --export {export}").returncode == 0)
+        assert "app/new" in [json.loads(line).get("path") for line in export.read_text().splitlines()]
+
+
 def test_wiped_server_that_overtakes_the_history_does_not_alter_its_past(
     make_ensemble: Factory, tmp_path: Path
 ) -> None:

@@ -14,7 +14,7 @@ from zkbridge.storage.config import HistoryConfig
 from zkbridge.storage.database import Database
 from zkbridge.storage.records import RecordStore
 
-LATER_ZXID = 9 << 32
+LATER_ZXID = (9 << 32) + 1
 
 
 async def run(directory: Path, znodes: dict[str, Znode], zxid: int) -> bool:
