@@ -48,7 +48,7 @@ from dashboard.api import (
 from dashboard.api.auth import authenticate
 from dashboard.api.jobs import reading as reading_jobs
 from dashboard.api.jobs import starting as starting_jobs
-from dashboard.api.routing import REF_TEMPLATE
+from dashboard.api.routing import REF_TEMPLATE, describe_structs
 from dashboard.api.schemas import ErrorResponse
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
@@ -147,6 +147,8 @@ class ZooscopeApi(NinjaAPI):
                 operation |= endpoints[operation["operationId"]].describe(definitions)
                 operation["responses"] |= dict.fromkeys(_ERROR_STATUSES, _ERROR_RESPONSE)
                 operation["security"] = [{"token": []}, {"session": []}]
+        json_types = [json_type for endpoint in endpoints.values() for json_type in endpoint.json_types]
+        describe_structs(definitions, [ErrorResponse, *json_types])
         schema["components"] = {
             "schemas": definitions,
             "securitySchemes": {

@@ -1,10 +1,8 @@
 """/api/applications: the applications that run on the ensemble, as listed on the Overview page."""
 
-from typing import Annotated
-
 import msgspec
 from django.http import HttpResponse, JsonResponse
-from msgspec import Meta, Struct
+from msgspec import Struct
 
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import actions
@@ -24,25 +22,28 @@ class Application(Struct):
     """An application instance. `application` is its type, such as Kafka, or is empty if the type is not recognized."""
 
     application: str
-    # The name of the instance.
     name: str
+    """The name of the instance."""
     path: str
-    # The leader's member name, or '' if there is no leader.
     leader: str
-    members: Annotated[list[str], Meta(description="of a long list, only the first 50, the leader and its successor")]
+    """The leader's member name, or '' if there is no leader."""
+    members: list[str]
+    """The members' names. Of a long list, it has only the first 50, the leader and its successor."""
     member_count: int
-    state: Annotated[
-        ApplicationState, Meta(description="detected: its znodes show no problem, which does not prove that it works")
-    ]
-    is_unconfirmed: Annotated[bool, Meta(description="whether the state is unknown because a recovery is not proven")]
-    # The status, in one or two sentences.
+    state: ApplicationState
+    """'detected' means that its znodes show no problem, which does not prove that it works."""
+    is_unconfirmed: bool
+    """Whether the state is unknown because a recovery is not proven."""
     message: str
-    # One sentence for each problem.
+    """The status, in one or two sentences."""
     problems: list[str]
-    # Members that left in the last 24 hours and have not rejoined.
+    """One sentence for each problem."""
     missing_members: list[str]
-    leader_since: Annotated[float | None, Meta(description="when the leader was elected (Unix ms); null if unknown")]
-    has_tables: Annotated[bool, Meta(description="whether /api/applications/table has details about it")]
+    """Members that left in the last 24 hours and have not rejoined."""
+    leader_since: float | None
+    """When the leader was elected (Unix ms), or the time of its znode if Zooscope did not observe the election."""
+    has_tables: bool
+    """Whether /api/applications/table has details about it."""
 
 
 @router.get("", response=list[Application], summary="List applications with their leader and status")

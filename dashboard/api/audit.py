@@ -27,23 +27,27 @@ ExportFormatter = Callable[[AsyncIterator[models.AuditEntry]], AsyncIterator[str
 
 class AuditQuery(Request, frozen=True):
     user: Text = ""
+    """Only entries of this user."""
     action: Text = ""
-    # Matches entries whose target is at or under this path. For a copy or a move, the destination can also match.
+    """Only this action, such as `znode.set`. The action of a job is its `kind`."""
     path: Text = ""
-    # 'ok', 'failed', 'unknown' or 'pending'
+    """Matches entries whose target is at or under this path. For a copy or a move, the destination can also match."""
     result: Text = ""
-    # `since` and `until` are ISO 8601 times, in UTC by default.
+    """Only this result: 'ok', 'failed', 'unknown' or 'pending'."""
     since: Text = ""
+    """The start of the time range, in ISO 8601. The default zone is UTC."""
     until: Text = ""
+    """The end of the time range, in the same format."""
 
     def filters(self) -> Filters:
         return Filters(**{name: getattr(self, name) for name in AuditQuery.__struct_fields__})
 
 
 class AuditPageQuery(AuditQuery, frozen=True):
-    # The `next` value of the previous page.
     before: Annotated[int, Meta(ge=1, le=(1 << 63) - 1)] | None = None
+    """The `next` value of the previous page."""
     limit: Annotated[int, Meta(ge=1, le=500)] = 100
+    """The page size."""
 
 
 class AuditEntry(Struct):
@@ -55,8 +59,8 @@ class AuditEntry(Struct):
     api_token: str
     client_ip: str
     action: str
-    # Whether the action was only previewed, so that nothing was changed.
     dry_run: bool
+    """Whether the action was only previewed, so that nothing was changed."""
     cluster: str
     target: str
     result: str
@@ -68,8 +72,8 @@ class AuditEntry(Struct):
 
 class AuditPage(Struct):
     entries: list[AuditEntry]
-    # Pass this value as `before` to get older entries. It is null on the last page.
     next: int | None
+    """Pass this value as `before` to get older entries. It is null on the last page."""
 
 
 @router.get("/audit", response=AuditPage, summary="List audit log entries, newest first")

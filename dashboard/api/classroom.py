@@ -29,6 +29,10 @@ router = Router("classroom")
 
 @router.post("/phones", summary="Join the classroom, or resume heartbeats")
 async def join(request: ApiRequest, body: ParticipantRequest) -> ParticipantIdentity:
+    """Each signed-in user has one phone, and API tokens have none.
+
+    The `/api/phones` endpoints require only read access, and are not audited.
+    """
     return await _call_as_participant(request, calls.PARTICIPANT_JOIN, body)
 
 

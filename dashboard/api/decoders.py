@@ -26,12 +26,13 @@ DecoderName = Annotated[str, full_match("[a-z][a-z0-9_-]{0,39}")]
 
 class DecodeZnodeQuery(ReadValue, frozen=True):
     decoder: DecoderName = msgspec.field(name="as", default=AUTO)
+    """The name of a decoder, or 'auto' to detect the format."""
 
 
 class DecodedZnode(Decoded, frozen=True):
     path: str
-    # The size of the znode's data in bytes.
     size: int
+    """The size of the znode's data in bytes."""
     version: int
     mzxid: str
     stale_since: StaleSince
@@ -43,17 +44,20 @@ class DecoderList(Struct):
 
 class DecodeRequest(Request, frozen=True):
     data: Data
-    # The path of the znode that the data belongs to. Some plugins need the path to decode the data.
+    """The bytes to decode."""
     path: str = "/"
+    """The path of the znode that the data belongs to. Some plugins need the path to decode the data."""
     decoder: DecoderName = msgspec.field(name="as", default=AUTO)
+    """The name of a decoder, or 'auto' to detect the format."""
 
 
 class EncodeRequest(Request, frozen=True):
     text: str
-    # The character encoding, given as the name of its decoder, such as 'text-gbk'.
+    """The text to encode. The request fails if the encoding lacks one of its characters."""
     encoding: Annotated[str, Meta(extra_json_schema={"enum": [each.name for each in ENCODINGS]})] = msgspec.field(
         name="as"
     )
+    """The character encoding, given as the name of its decoder, such as 'text-gbk'."""
 
 
 class Encoded(Struct):

@@ -26,7 +26,7 @@ router = Router("subtrees")
 
 @router.get("/download", summary="Download a subtree as a zip of files", response=File(ZIP))
 async def download(request: ApiRequest, path: ZnodePath, allow_stale: AllowStale = True) -> StreamingHttpResponse:
-    """Writes each znode to a file or a directory, like `solr zk downconfig`.
+    """Requires `subtree.export`. Writes each znode to a file or a directory, like `solr zk downconfig`.
 
     If the ensemble is unavailable, the zip contains the last known state. Znodes whose data is not cached are omitted.
     """

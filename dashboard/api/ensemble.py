@@ -1,9 +1,11 @@
 """/api/ensemble: the servers and their metrics, reconfiguration and rolling restarts."""
 
 import asyncio
+from typing import Annotated
 
 import msgspec
 from django.http import HttpResponse
+from msgspec import Meta
 
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api.actions import query_bridge, read_topic, run_action
@@ -45,7 +47,9 @@ async def list_servers(request: ApiRequest) -> ServerList:
 
 
 @router.get("/metrics", summary="Get the time series of the charts", response=MetricSeriesList)
-async def get_metrics(request: ApiRequest, span: ChartSpan = "10m") -> HttpResponse:
+async def get_metrics(
+    request: ApiRequest, span: Annotated[ChartSpan, Meta(description="The time range, which ends now.")] = "10m"
+) -> HttpResponse:
     charts = await read_topic(request, f"charts?span={span}", Charts)
     series = await asyncio.to_thread(charts.to_series)
     return HttpResponse(msgspec.json.encode(series), content_type="application/json")

@@ -49,42 +49,51 @@ class RecordedChange(Struct):
     """
 
     id: str
+    """An opaque ID, for `after` and `before`."""
     zxid: str
     at: float
     kind: Literal["created", "data", "deleted", "acl", "gap"]
     path: str
-    # The ID of the session that made the change; empty if unknown.
     session: str
-    # The username if the change was made through Zooscope, and otherwise the session's name; empty if unknown.
+    """The ID of the session that made the change; empty if unknown."""
     author: str
-    # The client's address; empty if unknown.
+    """The username if the change was made through Zooscope, and otherwise the session's name; empty if unknown."""
     client: str
-    # The data version after the change. If `kind` is 'acl', this is the ACL version instead.
+    """The client's address; empty if unknown."""
     version: int | None
-    # The number of writes that were coalesced into this change. Only the data of the last one is known.
+    """The data version after the change. If `kind` is 'acl', this is the ACL version instead."""
     writes: int
-    # Whether `zxid` is exact rather than an upper bound.
+    """The number of writes that were coalesced into this change. Only the data of the last one is known."""
     is_zxid_exact: bool
-    # The data, encoded in Base64. Null if the znode's data was null, or if the data is unavailable. In the latter case,
-    # `missing_reason` says why.
+    """Whether `zxid` is exact rather than an upper bound."""
     data: bytes | None
+    """The data, encoded in Base64. Null if the znode's data was null, or if the data is unavailable.
+
+    In the latter case, `missing_reason` says why.
+    """
     missing_reason: MissingDataReason
-    # The new ACL, if it is known.
     acl: list[schemas.Entry] | None
-    # For a gap, this is when the gap started, or 0 if nothing was recorded before it. The field is also set for a
-    # change that was detected only after a gap. Such a change happened between `from` and `at`.
+    """The new ACL, if it is known."""
     since: float | None = msgspec.field(name="from")
-    # Whether the change precedes the complete history, so that changes around it may be missing.
+    """For a gap, this is when the gap started, or 0 if nothing was recorded before it.
+
+    The field is also set for a change that was detected only after a gap. Such a change happened between `from` and
+    `at`.
+    """
     is_archived: bool = False
-    # If set, this 'acl' entry is no change. It marks that Zooscope lost or regained read access to the subtree at
-    # `path`. The history lacks the changes in between.
+    """Whether the change precedes the complete history, so that changes around it may be missing."""
     access: Literal["", "lost", "regained"] = ""
-    # Whether `session` is or was Zooscope's own, so that `author` is one of its users.
+    """If set, this 'acl' entry is no change.
+
+    It marks that Zooscope lost or regained read access to the subtree at `path`. The history lacks the changes in
+    between.
+    """
     via_zooscope: bool = False
-    # Only with `owners=true`: the session that owned the znode, if that was ephemeral.
+    """Whether `session` is or was Zooscope's own, so that `author` is one of its users."""
     owner: str = ""
-    # If the end of that session deleted the znode, a phrase such as "its session probably expired".
+    """Only with `owners=true`: the session that owned the znode, if that was ephemeral."""
     removal_cause: str = ""
+    """If the end of the session `owner` deleted the znode, a phrase such as "its session probably expired"."""
 
 
 @router.get("", summary="List recorded changes, oldest first")
@@ -100,7 +109,7 @@ async def list_session_activity(request: ApiRequest, query: ListSessionActivity)
     """The list includes closed sessions.
 
     Without the transaction stream (``--learner``), only writes to ephemeral znodes can be attributed to a session.
-    ``unknown`` counts the other writes.
+    ``unattributed_writes`` counts the other writes.
     """
     validate_path(query.path)
     return await query_bridge(request, calls.SESSION_ACTIVITY_LIST, query)
@@ -189,11 +198,14 @@ def _format_timestamp(timestamp_ms: float) -> str:
 
 class StreamQuery(Request, frozen=True):
     path: ZnodePath
-    # Include the changes of all descendants.
     recursive: bool = False
-    # The `id` or `zxid` of the last change received. By default, only new changes are streamed. A reconnecting client
-    # can send the Last-Event-ID header instead, as browsers do.
+    """Include the changes of all descendants."""
     after: ChangeId = ""
+    """The `id` or `zxid` of the last change received.
+
+    By default, only new changes are streamed. A reconnecting client can send the Last-Event-ID header instead, as
+    browsers do.
+    """
 
 
 @router.get(

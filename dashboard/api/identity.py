@@ -32,8 +32,8 @@ _SALT = "dashboard.identity"
 
 
 class IdentityRequest(UseIdentity, frozen=True):
-    # The ticket from an earlier response for this user and password. Without it, the request is rate limited.
     ticket: Annotated[str, Meta(max_length=300)] = ""
+    """The ticket from an earlier response for this user and password. Without it, the request is rate limited."""
 
 
 class IdentityView(Struct):
@@ -46,21 +46,24 @@ class IdentityView(Struct):
     znode: schemas.Znode
     permissions: str
     unverified_permissions: str
-    # Whether the password matches the digest in the ACL. Empty if the ACL does not reveal that.
     password: Literal["right", "wrong", ""]
-    # If false, the identity may have more permissions than listed.
+    """Whether the password matches the digest in the ACL. Empty if the ACL does not reveal that."""
     acl_known: bool
-    # True if the read succeeded although the ACL has no entry for the identity. This happens if the ACL matches
-    # Zooscope's address or certificate, or if the servers skip ACL checks.
+    """If false, the identity may have more permissions than listed."""
     no_acl_entry: bool
-    # The children, sorted by name and truncated if there are many. Null if the identity cannot list them.
+    """True if the read succeeded although the ACL has no entry for the identity.
+
+    This happens if the ACL matches Zooscope's address or certificate, or if the servers skip ACL checks.
+    """
     children: list[IdentityChild] | None
+    """The children, sorted by name and truncated if there are many. Null if the identity cannot list them."""
     omitted_count: int
     ticket: str
 
 
 @router.post("", summary="View a znode as another ZooKeeper identity", needs_cluster=False)
 async def view_as_identity(request: ApiRequest, body: IdentityRequest) -> IdentityView:
+    """Requires `identity.use`."""
     await permissions.check(request.auth, calls.IDENTITY_USE.permission, "/")
     validate_path(body.path)
     username = request.auth.get_username()

@@ -2,11 +2,12 @@
 
 import asyncio
 import time
-from typing import get_args
+from typing import Annotated, get_args
 
 import msgspec
 from django.http import HttpResponse
 from django.utils.http import content_disposition_header
+from msgspec import Meta
 
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api.actions import query_bridge
@@ -31,6 +32,8 @@ from zkbridge.protocol.sessions import ReadEndedSessions
 
 router = Router("health", "/incidents")
 
+IncidentId = Annotated[str, Meta(description="The ID of the incident.")]
+
 MARKDOWN = "text/markdown; charset=utf-8"
 
 MAX_EXPORTED_SESSIONS = 200
@@ -50,12 +53,12 @@ async def list_incidents(request: ApiRequest, query: ReadIncidents) -> Incidents
 
 
 @router.get("/{id}", summary="Get an incident with its events and charts", response=IncidentReport)
-async def get_incident(request: ApiRequest, id: str) -> HttpResponse:
+async def get_incident(request: ApiRequest, id: IncidentId) -> HttpResponse:
     return HttpResponse(msgspec.json.encode(await _read_report(request, id)), content_type="application/json")
 
 
 @router.get("/{id}/export", summary="Download an incident as Markdown", response=File(MARKDOWN))
-async def export_incident(request: ApiRequest, id: str) -> HttpResponse:
+async def export_incident(request: ApiRequest, id: IncidentId) -> HttpResponse:
     """The document is a starting point for a post-mortem. It also lists the sessions that ended."""
     report = await _read_report(request, id)
     query = ReadEndedSessions(report.since, report.until, MAX_EXPORTED_SESSIONS)

@@ -20,21 +20,22 @@ router = Router("users", "/invite")
 
 
 class InviteLink(Struct):
-    # It is '' if nobody has created a link.
     url: str
-    # When the link expires, or when one that is created now would.
+    """It is '' if nobody has created a link."""
     expires_at: Ms
+    """When the link expires, or when one that is created now would."""
 
 
 class Invite(InviteLink):
-    # The advice about known credentials that viewers can read, even if it is silenced.
     credentials: Problem | None = None
-    # Why the tree has not been checked for such credentials, or ''.
+    """The advice about known credentials that viewers can read, even if it is silenced."""
     skip_reason: str = ""
+    """Why the tree has not been checked for such credentials, or ''."""
 
 
 @router.get("", summary="Get the invite link, and the credentials that it would reveal")
 async def get_invite(request: ApiRequest) -> Invite:
+    """Requires the session of an operator or an admin. API tokens are rejected."""
     await _require_operator_session(request)
     await wait_for_binding(request)
     link = await _describe_link(
@@ -60,6 +61,7 @@ async def get_invite(request: ApiRequest) -> Invite:
 
 @router.post("", summary="Create the invite link, unless it exists")
 async def create_invite(request: ApiRequest) -> InviteLink:
+    """Requires the session of an operator or an admin. API tokens are rejected."""
     await _require_operator_session(request)
     actor = Actor(request.auth.get_username(), request.META.get("REMOTE_ADDR") or "")
     await wait_for_binding(request)

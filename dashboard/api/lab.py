@@ -1,5 +1,9 @@
 """Control the lab: its nodes, servers, network links, scenarios and workload."""
 
+from typing import Annotated
+
+from msgspec import Meta
+
 from dashboard.accounts import permissions
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api.actions import execute_action, query_bridge, run_action
@@ -15,6 +19,13 @@ from zkbridge.protocol.workload import StartWorkload, StopWorkload, WorkloadStar
 
 router = Router("lab")
 
+ActivityId = Annotated[
+    str,
+    Meta(
+        description="The activity to draw, or a time (Unix ms) for the fault or election then. Defaults to the newest."
+    ),
+]
+
 
 # Nodes
 
@@ -26,11 +37,13 @@ async def add_nodes(request: ApiRequest, body: lab.AddNodes) -> Done[lab.AddedNo
 
 @router.post("/nodes/{id}/stop", summary="Stop a node")
 async def stop_node(request: ApiRequest, body: lab.Target) -> Done[Message]:
+    """Sends SIGTERM, so the node closes its session."""
     return await run_action(request, calls.NODE_STOP, body, body.id)
 
 
 @router.post("/nodes/{id}/kill", summary="Kill a node")
 async def kill_node(request: ApiRequest, body: lab.Target) -> Done[Message]:
+    """Sends SIGKILL, so the node's session has to expire."""
     return await run_action(request, calls.NODE_KILL, body, body.id)
 
 
@@ -90,11 +103,13 @@ async def start_server(request: ApiRequest, body: lab.Target) -> Done[Message]:
 
 @router.post("/servers/{id}/wipe", summary="Erase a server's data")
 async def wipe_server(request: ApiRequest, body: lab.WipeServer) -> Done[lab.WipedServer]:
+    """The server is stopped, and started again. It then copies everything from the leader."""
     return await run_action(request, calls.SERVER_WIPE, body, body.id)
 
 
 @router.post("/servers/{id}/remove", summary="Remove a server from the ensemble and from the lab")
 async def remove_server(request: ApiRequest, body: lab.Target) -> Done[lab.RemovedServer]:
+    """Ends the server's process and deletes its files. Refused if the other servers would have no quorum."""
     return await run_action(request, calls.SERVER_REMOVE, body, body.id)
 
 
@@ -117,11 +132,8 @@ async def heal_link(request: ApiRequest, body: lab.LinkTarget) -> Done[Message]:
 
 
 @router.get("/lab/messages", summary="Get the recent messages between the lab's servers")
-async def get_messages(request: ApiRequest, id: str = "") -> RecentMessages:
-    """Lists the latest writes and elections, with the diagram of the one with this `id`, or of the newest.
-
-    A time in milliseconds as `id` selects the fault or election at that time.
-    """
+async def get_messages(request: ApiRequest, id: ActivityId = "") -> RecentMessages:
+    """Lists the latest writes and elections, with the diagram of one."""
     return await query_bridge(request, calls.LAB_MESSAGES, ReadMessages(id))
 
 

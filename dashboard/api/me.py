@@ -13,25 +13,25 @@ router = Router("users", "/me")
 
 class Granted(Struct):
     permission: str
-    # The permission applies at and under this path.
     prefix: str
+    """The permission applies at and under this path."""
 
 
 class Me(Struct):
     user: str
-    # 'viewer', 'operator' or 'admin'
     role: str
-    # The permissions that apply to at least one path, such as 'znode.set'.
+    """'viewer', 'operator' or 'admin'."""
     permissions: list[str]
+    """The permissions that apply to at least one path, such as 'znode.set'."""
     grants: list[Granted]
-    # Paths that cannot be modified through Zooscope.
     protected: list[str]
-    # Whether Zooscope was started without --allow-changes.
+    """Paths that cannot be modified through Zooscope."""
     read_only: bool
-    # Whether Zooscope has ZooKeeper credentials. Without them, the ACL scheme 'auth' matches no identity.
+    """Whether Zooscope was started without --allow-changes."""
     has_zookeeper_auth: bool
-    # The other clusters that the user can copy subtrees to.
+    """Whether Zooscope has ZooKeeper credentials. Without them, the ACL scheme 'auth' matches no identity."""
     copy_targets: list[str] = []
+    """The other clusters that the user can copy subtrees to."""
 
 
 @router.get("", summary="Get the current user and their permissions")

@@ -29,7 +29,7 @@ CACHE_TTL_SECONDS = 3.0
 
 MAX_CACHE_ENTRIES = 100
 
-At = Annotated[UnixMs | None, Meta(description="answer from the history, as of this time (Unix ms)")]
+At = Annotated[UnixMs | None, Meta(description="Answer from the history, as of this time (Unix ms).")]
 
 # A position in the history consists of a zxid and a number. This number sorts after all changes of a transaction.
 END_OF_TRANSACTION = "ffffffff"

@@ -8,14 +8,14 @@ import time
 from collections import OrderedDict
 from collections.abc import AsyncIterator, Awaitable, Callable
 from datetime import UTC, datetime
-from typing import Any, TypeVar
+from typing import Annotated, Any, TypeVar
 from weakref import WeakKeyDictionary
 
 import msgspec
 from django.conf import settings
 from django.http import HttpResponse, StreamingHttpResponse
 from django.utils.cache import patch_vary_headers
-from msgspec import Struct
+from msgspec import Meta, Struct
 
 from dashboard import recording_file
 from dashboard.accounts import permissions
@@ -153,8 +153,10 @@ class RecordingSegment(Struct):
 
 
 @router.get("", response=RecordingSegment, summary="Get a segment of the recording")
-async def get_segment(request: ApiRequest, at: UnixMs) -> HttpResponse:
-    """Returns the segment that contains `at` (Unix time in ms).
+async def get_segment(
+    request: ApiRequest, at: Annotated[UnixMs, Meta(description="A time (Unix ms).")]
+) -> HttpResponse:
+    """Returns the segment that contains `at`. To get the next one, pass its `end`.
 
     If no segment contains `at`, returns the next segment. If there is no later segment, returns the last one. A segment
     starts with the complete value of every recorded topic.
@@ -185,10 +187,13 @@ STARTUP_MS = 1_000
 
 class RecordingFileQuery(Request, frozen=True):
     since: UnixMs = msgspec.field(name="from")
+    """The start of the time range (Unix ms)."""
     until: UnixMs = msgspec.field(name="to")
-    # The point in time at which playback starts. Defaults to the first event.
+    """The end of the time range (Unix ms). A range of more than 40 MB fails with `too-large`."""
     at: UnixMs | None = None
+    """The point in time at which playback starts. Defaults to the first event."""
     data: bool = False
+    """Include znode data."""
 
 
 @router.get("/file", summary="Export a time range as a standalone HTML file", response=File("text/html"))

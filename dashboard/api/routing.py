@@ -8,6 +8,7 @@ models, so msgspec does that part instead, and a view can take and return the st
 - Any other argument is a single query parameter.
 - A placeholder in the URL, such as ``{id}``, supplies the argument or the field of that name.
 - Clients can neither see nor set a field that is marked `INTERNAL`.
+- The docstring below a field describes it. A single parameter is described by `Meta` in its annotation.
 - The return annotation describes the response, unless the route sets ``response``.
 """
 
@@ -41,6 +42,7 @@ from dashboard.accounts.api_request import ApiRequest
 from dashboard.api.auth import SAFE_METHODS, require_named_cluster
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
+from dashboard.core.field_docstrings import read_field_docstrings, split_class_docstring
 from zkbridge.protocol.base import INTERNAL, Request
 from zkbridge.protocol.calls import COMMANDS, ResultT
 
@@ -60,6 +62,17 @@ REF_TEMPLATE = "#/components/schemas/{name}"
 
 _NO_BODY = (b"", b"{}")
 _BINARY = {"type": "string", "format": "binary"}
+_DONE = {
+    "type": "object",
+    "properties": {
+        "result": {"const": "ok"},
+        "partial_failure": {
+            "type": "string",
+            "description": "Present if the action is meant for every bridge of the cluster, and one did not get it.",
+        },
+    },
+    "required": ["result"],
+}
 
 
 @dataclass(frozen=True)
@@ -160,6 +173,11 @@ class Endpoint:
         self._url_fields = {field.encode_name: field for field in url_fields}
         self._url_type = _define_struct(f"{self.operation_id}_parameters", url_fields)
 
+    @property
+    def json_types(self) -> list[Any]:
+        """The types of the body and the response, as the view declares them."""
+        return [self._structs.get("body"), self._response]
+
     def build_ninja_view(self) -> View:
         """Return a view that declares only the URL's placeholders, so that Ninja validates nothing."""
 
@@ -220,6 +238,8 @@ class Endpoint:
         types = [self._url_type, self._body_type, None if isinstance(response, File) else response]
         (_, body_schema, response_schema), components = msgspec.json.schema_components(types, ref_template=REF_TEMPLATE)
         url_schema = components.pop(self._url_type.__name__)
+        for struct in self._structs.values():
+            _describe_fields(url_schema, self._url_type, read_field_docstrings(struct))
         for name, component in components.items():
             if definitions.setdefault(name, component) != component:
                 raise TypeError(f"The API has two different types named {name}.")
@@ -227,8 +247,7 @@ class Endpoint:
         if isinstance(self._response, File):
             content_type, response_schema = self._response.content_type, self._response.schema or _BINARY
         elif get_origin(self._response) is Done:
-            is_ok = {"type": "object", "properties": {"result": {"const": "ok"}}, "required": ["result"]}
-            response_schema = {"allOf": [response_schema, is_ok]}
+            response_schema = {"allOf": [response_schema, _DONE]}
         success = {
             "description": HTTPStatus(self._status).phrase,
             "content": {content_type: {"schema": response_schema}},
@@ -254,6 +273,27 @@ class Endpoint:
         if "description" in schema:
             parameter["description"] = schema["description"]
         return parameter
+
+
+def describe_structs(definitions: dict[str, JsonSchema], annotations: list[Any]) -> None:
+    """Add the docstrings of the structs in these types, at any depth, to the structs' schemas in ``definitions``."""
+    remaining = dict(definitions)
+    while annotations:
+        annotation = annotations.pop()
+        annotations += get_args(annotation)
+        is_struct = inspect.isclass(annotation) and issubclass(annotation, msgspec.Struct)
+        if is_struct and (schema := remaining.pop(annotation.__name__, None)):
+            annotations += [field.type for field in msgspec.structs.fields(annotation)]
+            _describe_fields(schema, annotation, read_field_docstrings(annotation))
+            if annotation.__doc__:
+                schema["description"], _ = split_class_docstring(annotation)
+
+
+def _describe_fields(schema: JsonSchema, struct: type[msgspec.Struct], descriptions: dict[str, str]) -> None:
+    """Add ``descriptions``, which are keyed by the fields' names in Python, to the properties of ``schema``."""
+    for field in msgspec.structs.fields(struct):
+        if field.name in descriptions and field.encode_name in schema["properties"]:
+            schema["properties"][field.encode_name]["description"] = descriptions[field.name]
 
 
 def _is_list(annotation: object) -> bool:

@@ -21,7 +21,8 @@ NDJSON = "application/x-ndjson"
 ZIP = "application/zip"
 
 Timestamp = Annotated[datetime, Meta(tz=True)]
-StaleSince = Annotated[float | None, Meta(description="set for the last known state: when it was current (Unix ms)")]
+StaleSince = Annotated[float | None, Meta(description="For the last known state: when it was current (Unix ms).")]
+ListAll = Annotated[bool, Meta(description="In on-demand mode, list even more than 100,000 children of one znode.")]
 
 
 def build_staleness_headers(stale_since: float | None) -> dict[str, str]:
@@ -41,8 +42,8 @@ class Entry(Struct):
 
     scheme: str
     id: str
-    # Letters from 'cdrwa': create, delete, read, write, administer.
     perms: str
+    """Letters from 'cdrwa': create, delete, read, write, administer."""
     description: str
 
 
@@ -64,17 +65,18 @@ class Znode(Message, frozen=True):
     kind: ZnodeKind | None = None
     sequential: bool | None = None
     unreadable: bool | None = None
-    # Whether this cluster's configuration redacts the data.
     redacted: bool = False
+    """Whether this cluster's configuration redacts the data."""
     stat: Stat | None = None
     data: bytes | None = None
     length: int | None = None
     acl: list[Entry] | None = None
-    # 'not-cached' if the ensemble is unavailable and Zooscope has no cached copy of the data.
     missing_reason: MissingDataReason = ""
-    # A warning if the znode is in an application's subtree where a change can damage the application, is ignored by
-    # it, or needs another step to take effect. It also applies to creating the znode.
+    """'not-cached' if the ensemble is unavailable and Zooscope has no cached copy of the data."""
     write_warning: WriteWarning | None = None
+    """A warning if the znode is in an application's subtree where a change can damage the application, is ignored by
+    it, or needs another step to take effect. It also applies to creating the znode.
+    """
 
 
 def serialize_znode(contents: ZnodeContents) -> Znode:
@@ -112,11 +114,14 @@ def serialize_znode(contents: ZnodeContents) -> Znode:
 class Data(Request, frozen=True):
     """Znode data in a request, as text, JSON, hex or base64."""
 
-    # 'text' is stored as UTF-8. 'hex' can have spaces between bytes.
     encoding: Literal["text", "json", "hex", "base64"]
-    # For the 'json' encoding, this can be any JSON value. It is stored exactly as it appears in the request, because
-    # parsing it could change numbers and would drop duplicate keys. For the other encodings, it must be a string.
+    """'text' is stored as UTF-8. 'hex' can have spaces between bytes."""
     value: msgspec.Raw
+    """For the 'json' encoding, this can be any JSON value.
+
+    It is stored exactly as it appears in the request, because parsing it could change numbers and would drop duplicate
+    keys. For the other encodings, it must be a string.
+    """
 
     def to_bytes(self, body_size: int) -> bytes:
         """Decode the value, or raise `RequestError`.

@@ -11,7 +11,7 @@ from dashboard.accounts.api_request import ApiRequest
 from dashboard.api.actions import query_bridge
 from dashboard.api.point_in_time import NOT_IN_HISTORY, At, find_position
 from dashboard.api.routing import Router
-from dashboard.api.schemas import StaleSince
+from dashboard.api.schemas import ListAll, StaleSince
 from dashboard.api.znodes import NO_ZNODE, validate_path
 from dashboard.core.errors import RequestError, make_error
 from dashboard.jobs.filtered_delete import compile_name_pattern
@@ -32,7 +32,7 @@ router = Router("znodes")
 async def search(request: ApiRequest, query: ReadSearch) -> SearchResults:
     """By default, only the beginning of each znode's data is searched.
 
-    The `preview` field of the response gives the number of bytes. Set `full_data` to search complete values.
+    `preview_bytes` in the response gives the number of bytes. Set `full_data` to search complete values.
     """
     return await query_bridge(request, calls.SEARCH_READ, query)
 
@@ -46,42 +46,45 @@ Count = Annotated[int, Meta(ge=0, lt=1 << 31)]
 
 class FindQuery(Request, frozen=True):
     path: ZnodePath
-    # Descend at most this many levels below `path`.
+    """The root of the subtree."""
     depth: Count | None = None
-    # Must match the whole name.
+    """Descend at most this many levels below `path`."""
     pattern: Pattern = ""
-    # Must occur in the data. Plain text ignores case unless it has a capital.
+    """A glob that must match the whole name."""
     data: Pattern = ""
-    # With 'regex', both `pattern` and `data` are regular expressions.
+    """Text that must occur in the data. Plain text ignores case unless it has a capital."""
     syntax: Literal["glob", "regex"] = "glob"
+    """With 'regex', both `pattern` and `data` are case-sensitive regular expressions."""
     older_than_seconds: Count = 0
+    """The minimum time since the last write. It cannot be combined with `at`."""
     min_children: Count = 0
+    """The minimum number of children. It cannot be combined with `at`."""
     at: At = None
-    # The `next` cursor of the previous page.
     after: ZnodePath | None = None
+    """The `next` cursor of the previous page."""
     allow_stale: AllowStale = False
-    # In on-demand mode, list more than 100,000 children of one znode instead of failing.
-    list_all: bool = False
+    list_all: ListAll = False
 
 
 class FoundZnode(Struct):
     """A znode. Unknown values are null. The history has neither `children` nor `mtime`."""
 
     path: str
+    """A huge path is abbreviated."""
     children: int | None = None
     size: int | None = None
     version: int | None = None
     mtime: int | None = None
-    # The session that owns an ephemeral znode.
     owner: str = ""
+    """The session that owns an ephemeral znode."""
 
 
 class FoundZnodes(Struct):
     znodes: list[FoundZnode]
-    # Pass this value as `after` to get the next page. Empty on the last page.
     next: str
-    # The number of znodes that could not be listed, or not be compared with the filters.
+    """Pass this value as `after` to get the next page. Empty on the last page."""
     omitted_count: int = 0
+    """The number of znodes that could not be listed, or not be compared with the filters."""
     stale_since: StaleSince = None
 
 

@@ -31,6 +31,10 @@ async def preview_expiry(request: ApiRequest, query: PreviewExpiry) -> ExpiryPre
 
 @router.post("/{id}/expire", summary="Expire a session")
 async def expire(request: ApiRequest, body: ExpireSession) -> Done[ExpiredSession]:
+    """Requires `session.expire`. A session that is too large to close safely is refused with `too-large`.
+
+    If the outcome is `unknown`, check whether the session still exists.
+    """
     await permissions.check(request.auth, calls.SESSION_EXPIRE.permission, "/")
     protected_paths = permissions.get_protected_paths(permissions.get_cluster(request.auth))
     params = msgspec.structs.replace(body, protected_paths=list(protected_paths))

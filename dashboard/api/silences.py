@@ -1,8 +1,10 @@
 """/api/silences: list, create and end silences."""
 
 import time
+from typing import Annotated
 
 import msgspec
+from msgspec import Meta
 
 from dashboard.accounts import permissions
 from dashboard.accounts.api_request import ApiRequest
@@ -50,7 +52,9 @@ async def create_silence(request: ApiRequest, body: CreateSilence) -> Done[Silen
 
 
 @router.delete("/{id}", summary="End a silence")
-async def end_silence(request: ApiRequest, id: str) -> Done[Message]:
+async def end_silence(
+    request: ApiRequest, id: Annotated[str, Meta(description="The ID of the silence.")]
+) -> Done[Message]:
     await permissions.require(request.auth, calls.HEALTH_UNSILENCE.permission)
     health, security = await read_reports(request)
     silence = next((item for item in (*health.silences, *security.silences) if item.id == id), None)

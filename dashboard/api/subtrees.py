@@ -20,7 +20,7 @@ from dashboard.api import actions
 from dashboard.api.actions import query_bridge
 from dashboard.api.point_in_time import END_OF_TRANSACTION, NOT_IN_HISTORY, At, find_position, find_position_before_loss
 from dashboard.api.routing import File, Router
-from dashboard.api.schemas import NDJSON, build_staleness_headers
+from dashboard.api.schemas import NDJSON, ListAll, build_staleness_headers
 from dashboard.api.znodes import NO_ZNODE, validate_path
 from dashboard.audit.models import AuditEntry
 from dashboard.core import clusters, errors
@@ -31,7 +31,7 @@ from dashboard.jobs.export_format import FORMAT_VERSION, ExportWriter, Header
 from dashboard.jobs.subtree import ZnodeItem, from_entry, has_hidden_digests, withhold_digests
 from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol import calls
-from zkbridge.protocol.base import AllowStale, ErrorInfo, ZnodePath
+from zkbridge.protocol.base import AllowStale, ErrorInfo, Request, ZnodePath
 from zkbridge.protocol.editing import (
     HIDDEN_DIGEST_SUFFIX,
     MAX_DATA_BYTES,
@@ -61,11 +61,11 @@ async def count(request: ApiRequest, query: CountSubtree) -> dict[str, Any]:
 class HiddenAcls(Struct):
     """The number of hidden ACLs among the first 2,000 znodes. ``truncated`` is true if the subtree has more znodes."""
 
-    # The number of ACLs that Zooscope could not restore, because the server hides their password digests.
     hidden: int
+    """The number of ACLs that Zooscope could not restore, because the server hides their password digests."""
     truncated: bool
-    # The number of ACLs in which an export hides Zooscope's own digest, because you may not export the root.
     withheld: int = 0
+    """The number of ACLs in which an export hides Zooscope's own digest, because you may not export the root."""
 
 
 @router.get("/subtree/acls", summary="Count ACLs with hidden password digests")
@@ -84,50 +84,50 @@ async def count_hidden_acls(request: ApiRequest, path: ZnodePath) -> HiddenAcls:
     return HiddenAcls(hidden, truncated=page.next != "", withheld=withheld)
 
 
-@router.get("/export", summary="Export a subtree", response=File(NDJSON))
-async def export(
-    request: ApiRequest,
-    path: ZnodePath,
-    acl: bool = True,
-    before: ChangeId = "",
-    at: At = None,
-    allow_stale: AllowStale = True,
-    before_loss: bool = False,
-    list_all: bool = False,
-    inline_errors: bool = False,
-) -> StreamingHttpResponse:
-    """Export a subtree as NDJSON.
+class ExportQuery(Request, frozen=True):
+    path: ZnodePath
+    acl: bool = True
+    """Whether to include the ACLs."""
+    before: ChangeId = ""
+    """Export the state just before the recorded change with this `id` or `zxid`.
 
-    If ``before`` is the ``id`` or ``zxid`` of a recorded change, the export shows the subtree as it was just before
-    that change. If that change deleted the subtree's root, the export shows the subtree as it was before the recursive
-    delete began.
+    If that change deleted `path`, it is the state before the whole recursive delete began.
+    """
+    at: At = None
+    allow_stale: AllowStale = False
+    before_loss: bool = False
+    """Export the last known state from before the latest data loss."""
+    list_all: ListAll = False
+    inline_errors: bool = False
+    """After a failure, send a `problem` in place of the trailer, instead of breaking the connection."""
+
+
+@router.get("/export", summary="Export a subtree", response=File(NDJSON))
+async def export(request: ApiRequest, query: ExportQuery) -> StreamingHttpResponse:
+    """Requires `subtree.export`. `zooscope docs export-format` describes the file.
 
     If the ensemble is unavailable, the export contains the last known state. Values and ACLs that Zooscope does not
     know are marked as missing.
-
-    If ``before_loss`` is true, the export contains the last known state from before the latest data loss.
-
-    In on-demand mode, a parent with more than 100,000 children needs ``list_all``.
-
-    A failure during the download breaks the connection. With ``inline_errors``, the response ends normally instead,
-    with a ``problem`` in place of the trailer.
     """
+    path, acl, list_all = query.path, query.acl, query.list_all
     await permissions.check(request.auth, "subtree.export", validate_path(path))
-    before = before if at is None else await find_position(request, at)
+    before = query.before if query.at is None else await find_position(request, query.at)
     stale_since = None
-    if before_loss:
+    if query.before_loss:
         if before:
             raise RequestError(errors.make_error("bad-request", "before_loss cannot be combined with before or at."))
         # Zooscope keeps its tree while the ensemble is behind it. Otherwise only the history has the earlier state.
         error = (await actions.read_topic(request, "status", Status)).problem
         if error is None or error.code != "moved-backwards":
             before, stale_since = await find_position_before_loss(request)
-    subtree = await open_download(request, path, acl=acl, before=before, allow_stale=allow_stale, list_all=list_all)
+    subtree = await open_download(
+        request, path, acl=acl, before=before, allow_stale=query.allow_stale, list_all=list_all
+    )
     if subtree.long_list is not None and not list_all:
         raise RequestError(subtree.long_list)
     subtree = subtree._replace(stale_since=stale_since or subtree.stale_since)
     parameters = {"path": path, "acl": acl} | ({"before": before} if before else {})
-    return await _build_export_response(request, parameters, subtree, inline_errors=inline_errors)
+    return await _build_export_response(request, parameters, subtree, inline_errors=query.inline_errors)
 
 
 class SubtreeDownload(NamedTuple):

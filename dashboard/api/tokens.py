@@ -22,20 +22,20 @@ router = Router("tokens", "/tokens")
 class Token(Struct):
     id: int
     name: str
-    # The first characters of the token.
     prefix: str
+    """The first characters of the token."""
     scopes: list[str]
-    # 'active', 'revoked' or 'expired'
     state: str
+    """'active', 'revoked' or 'expired'."""
     created_at: Timestamp
     expires_at: Timestamp
-    # Updated at most once a minute.
     last_used_at: Timestamp | None
+    """Updated at most once a minute."""
 
 
 class CreatedToken(Token):
-    # The secret token itself. It is returned only once, when the token is created.
     token: str
+    """The secret token itself. It is returned only once, when the token is created."""
 
 
 # This lists the valid scopes in the OpenAPI document, but does not enforce them. `dashboard.accounts.api_tokens`
@@ -45,11 +45,15 @@ Scope = Annotated[str, Meta(extra_json_schema={"enum": [*lab.list_offered(), *pe
 
 class TokenRequest(Request, frozen=True):
     name: Annotated[str, Meta(max_length=api_tokens.MAX_NAME_LENGTH, extra_json_schema={"minLength": 1})]
-    # A token never has more permissions than its user. Without scopes, it has only read access.
+    """The label in the list of tokens."""
     scopes: Annotated[list[Scope], Meta(max_length=100)] = []
-    # The token's lifetime in days. The default is 30. For an account without a password, the default and the maximum
-    # are one day. An example is `local-admin`, which users sign in to with the one-time link from `zooscope links`.
+    """A token never has more permissions than its user. Without scopes, it has only read access."""
     days: Annotated[int | None, Meta(extra_json_schema={"minimum": 1, "maximum": api_tokens.MAX_LIFETIME_DAYS})] = None
+    """The token's lifetime in days.
+
+    The default is 30. For an account without a password, the default and the maximum are one day. An example is
+    `local-admin`, which users sign in to with the one-time link from `zooscope links`.
+    """
 
 
 @router.get("", summary="List your API tokens")
@@ -72,7 +76,7 @@ async def create(request: ApiRequest, body: TokenRequest) -> CreatedToken:
 
 
 @router.delete("/{int:id}", summary="Revoke an API token", needs_cluster=False)
-async def revoke(request: ApiRequest, id: int) -> Done[Message]:
+async def revoke(request: ApiRequest, id: Annotated[int, Meta(description="The ID of the token.")]) -> Done[Message]:
     user = _require_session_user(request)
     if not await sync_to_async(api_tokens.revoke)(user, id, user.get_username()):
         raise RequestError(

@@ -23,28 +23,29 @@ router = Router("users", "/users")
 
 Text = Annotated[str, Meta(max_length=4_096)] | UnsetType
 Id = Annotated[int, Meta(ge=0, le=(1 << 63) - 1)] | UnsetType
+Action = Annotated[str, Meta(description=f"One of: {', '.join(administration.ACTIONS)}.")]
 
 
 class PermissionGrant(Struct):
     permission: str
-    # The permission applies at and under this path.
     prefix: str
-    # '' means all clusters.
+    """The permission applies at and under this path."""
     cluster: str
+    """'' means all clusters."""
 
 
 class User(Struct):
     name: str
-    # 'viewer', 'operator', 'admin' or ''
     role: str
-    # Whether the role comes from single sign-on. If so, single sign-on overwrites any role set through this API.
+    """'viewer', 'operator', 'admin' or ''."""
     role_from_sso: bool
+    """Whether the role comes from single sign-on. If so, single sign-on overwrites any role set through this API."""
     active: bool
-    # 'password', 'sso' or ''
     auth_method: str
+    """'password', 'sso' or ''."""
     created_at: Timestamp
-    # When the user last had a page open, to the minute.
     last_seen_at: Timestamp | None
+    """When the user last had a page open, to the minute."""
     grants: list[PermissionGrant]
 
 
@@ -56,13 +57,13 @@ class Group(Struct):
 class AccessLink(Struct):
     id: int
     role: str
-    # The cluster that an invite link opens. It is '' for a login link.
     cluster: str
+    """The cluster that an invite link opens. It is '' for a login link."""
     created_at: Timestamp
     last_used_at: Timestamp | None
     expires_at: Timestamp
-    # Whether the user of this login link is still signed in.
     signed_in: bool
+    """Whether the user of this login link is still signed in."""
 
 
 class ActiveToken(Struct):
@@ -84,20 +85,28 @@ class UserDirectory(Struct):
 
 
 class UserActionRequest(Request, frozen=True):
-    """Each action accepts a subset of these fields. For example, ``add`` takes name, password and role."""
+    """Each action accepts a subset of these fields."""
 
     name: Text = UNSET
+    """The user. Every action takes it, except `revoke-link` and `revoke-token`."""
     role: Text = UNSET
+    """For `add` and `role`: 'viewer', 'operator' or 'admin'."""
     password: Text = UNSET
+    """For `add` and `password`."""
     permission: Text = UNSET
+    """For `grant` and `revoke`."""
     prefix: Text = UNSET
+    """For `grant` and `revoke`: limit the permission to this path and its descendants."""
     cluster: Text = UNSET
-    # Whether `name` is a group.
+    """For `grant` and `revoke`: limit the permission to this cluster."""
     group: bool | UnsetType = UNSET
+    """For `grant` and `revoke`: whether `name` is a group."""
     link: Id = UNSET
+    """For `revoke-link`: the ID of the link."""
     token: Id = UNSET
-    # Proceed even if the change removes the last administrator.
+    """For `revoke-token`: the ID of the API token."""
     force: bool = False
+    """Proceed even if the change removes the last administrator."""
 
 
 @router.get("", response=UserDirectory, summary="List users, groups, links and API tokens")
@@ -106,7 +115,8 @@ async def list_users(request: ApiRequest) -> dict[str, Any]:
 
 
 @router.post("/{action}", summary="Create a user, or change or revoke access", needs_cluster=False)
-async def run_user_action(request: ApiRequest, action: str, body: UserActionRequest) -> Done[Message]:
+async def run_user_action(request: ApiRequest, action: Action, body: UserActionRequest) -> Done[Message]:
+    """An API token can grant only the permissions that it has itself."""
     if action not in administration.ACTIONS:
         hint = f"Available actions: {', '.join(administration.ACTIONS)}."
         raise RequestError(errors.make_error("no-such-method", "Unknown user management action.", hint))

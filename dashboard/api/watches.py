@@ -15,6 +15,10 @@ router = Router("sessions", "/watches")
 
 @router.get("", summary="List watches")
 async def list_watches(request: ApiRequest, query: ReadWatches) -> Watches:
+    """Requires `watches.read`.
+
+    The result is cached for 3 seconds. Servers with more than 100,000 watches are skipped.
+    """
     if query.path:
         validate_path(query.path)
     return await query_bridge(request, calls.WATCHES_READ, query)

@@ -60,17 +60,18 @@ WriteT = TypeVar("WriteT", bound=CreateZnode | SetData | DeleteZnode | SetAcl)
 
 
 class AclEntryRequest(Request, frozen=True):
-    """An ACL entry.
-
-    Specify the identity in ``id``. For the 'digest' scheme, you can specify ``user`` and ``password`` instead. To keep
-    an existing password, send ``id`` as the API returned it, with the digest masked.
-    """
+    """An ACL entry."""
 
     scheme: str
+    """A scheme such as 'world', 'auth', 'digest', 'ip', 'sasl' or 'x509'."""
     perms: Annotated[str, Meta(extra_json_schema={"pattern": "^[cdrwa]{1,5}$"})]
+    """Letters from 'cdrwa': create, delete, read, write, administer."""
     id: str = ""
+    """The identity. To keep an existing password, send it as the API returned it, with the digest masked."""
     user: str | None = None
+    """For the scheme 'digest', with `password`, instead of `id`."""
     password: str | None = None
+    """The password of `user`."""
 
 
 AclEntries = Annotated[list[AclEntryRequest], Meta(min_length=1, max_length=acl.MAX_ENTRIES)]
@@ -78,52 +79,64 @@ AclEntries = Annotated[list[AclEntryRequest], Meta(min_length=1, max_length=acl.
 
 class AclRequest(Request, frozen=True):
     acl: AclEntries
+    """The new ACL."""
     aversion: Version
-    # The expected czxid. The write fails if the znode has been re-created.
+    """The expected ACL version, or -1 for any."""
     czxid: OptionalHex = ""
+    """The expected czxid. The write fails if the znode has been re-created."""
 
 
 class Acl(Message, frozen=True):
     acl: list[schemas.Entry]
     aversion: int
     czxid: str
-    # If Zooscope is known to be unable to change the ACL, this explains why.
     acl_problem: ErrorInfo | None = None
-    # If Zooscope is known to be unable to change the data, this explains why.
+    """If Zooscope is known to be unable to change the ACL, this explains why."""
     data_problem: ErrorInfo | None = None
-    # Zooscope's identities as (scheme, name) pairs. Omitted if the servers do not report them.
+    """If Zooscope is known to be unable to change the data, this explains why."""
     identities: list[tuple[str, str]] | None = None
+    """Zooscope's identities as (scheme, name) pairs. Omitted if the servers do not report them."""
     stale_since: schemas.StaleSince = None
 
 
 class CreateRequest(Request, frozen=True):
     path: ZnodePath
+    """The path of the new znode, at most 16,000 bytes when percent-encoded."""
     data: Data | None = None
-    # An 'ephemeral' znode belongs to Zooscope's session and is deleted when that session ends.
+    """Defaults to empty data."""
     kind: ZnodeKind = "persistent"
+    """An 'ephemeral' znode belongs to Zooscope's session and is deleted when that session ends."""
     sequential: bool = False
-    # The time to live in ms. Applies only if `kind` is 'ttl'.
+    """Append a sequence number to `path`. The response has the complete path."""
     ttl: Annotated[int, Meta(ge=0, le=MAX_TTL_MS)] = 0
-    # Defaults to the ACL of the nearest existing ancestor.
+    """The time to live in ms. Applies only if `kind` is 'ttl'."""
     acl: AclEntries | None = None
-    # Also create any missing ancestors. They have no data, and get the same ACL as the new znode.
+    """Defaults to the ACL of the nearest existing ancestor.
+
+    If that has password digests, Zooscope must be able to read them, and you need `subtree.export` there.
+    """
     parents: bool = False
+    """Also create any missing ancestors. They have no data, and get the same ACL as the new znode."""
 
 
 class SetDataRequest(Request, frozen=True):
     data: Data
+    """The new data."""
     version: Version
-    # The expected mzxid. The write fails if the znode's current mzxid is different.
+    """The expected version, or -1 for any."""
     mzxid: OptionalHex = ""
+    """The expected mzxid. The write fails if the znode's current mzxid is different."""
 
 
 @router.get("/znodes", summary="Get a znode")
 async def get(request: ApiRequest, query: ReadZnode) -> schemas.Znode:
+    """Syncs with the leader first. Fields that Zooscope cannot read are omitted."""
     return schemas.serialize_znode(await read_znode(request, query))
 
 
 @router.post("/znodes", status=201, summary="Create a znode")
 async def create(request: ApiRequest, body: CreateRequest, dry_run: DryRun = False) -> Done[WriteResult]:
+    """Requires `znode.create`."""
     permission = calls.ZNODE_CREATE.permission
     full_path = body.path + SEQUENCE_PLACEHOLDER if body.sequential else body.path
     await permissions.check(request.auth, permission, validate_path(full_path, new=True))
@@ -167,6 +180,7 @@ async def _read_inherited_acl(request: ApiRequest, path: str) -> list[AclEntry]:
 async def set_data(
     request: ApiRequest, path: ZnodePath, body: SetDataRequest, dry_run: DryRun = False
 ) -> Done[WriteResult]:
+    """Requires `znode.set`. A `wrong-version` error has the `current` version and data."""
     await permissions.check(request.auth, calls.ZNODE_SET.permission, validate_path(path))
     params = SetData(path, body.data.to_bytes(len(request.body)), body.version, body.mzxid)
     try:
@@ -180,6 +194,7 @@ async def set_data(
 
 @router.delete("/znodes", summary="Delete a znode that has no children")
 async def delete(request: ApiRequest, query: DeleteZnode, dry_run: DryRun = False) -> Done[WriteResult]:
+    """Requires `znode.delete`."""
     await permissions.check(request.auth, calls.ZNODE_DELETE.permission, validate_path(query.path))
     if query.path == "/":
         raise RequestError(
@@ -294,6 +309,7 @@ async def get_acl(request: ApiRequest, query: ReadZnode) -> Acl:
 
 @router.put("/acl", summary="Set a znode's ACL")
 async def set_acl(request: ApiRequest, path: ZnodePath, body: AclRequest, dry_run: DryRun = False) -> Done[WriteResult]:
+    """Requires `znode.acl`."""
     await permissions.check(request.auth, calls.ZNODE_ACL.permission, validate_path(path))
     entries = parse_acl(body.acl)
     if masked_ids := {ace.id for ace in entries if acl.is_masked(ace)}:
@@ -349,8 +365,8 @@ def _require_readable_acl(acl_entries: list[AclEntry] | None) -> list[AclEntry]:
 
 class ReadValue(ReadZnode, frozen=True):
     at: At = None
-    # Read the value from the history, as it was just before this change.
     before: ChangeId = ""
+    """Read the value from the history, as it was just before this change."""
 
 
 class Value(NamedTuple):

@@ -11,7 +11,8 @@ import msgspec
 
 from dashboard import environment
 from dashboard.cli.main import zooscope
-from dashboard.management.reference_pages import read_field_docstrings, render_table, unwrap
+from dashboard.core.field_docstrings import read_field_docstrings, unwrap
+from dashboard.management.reference_pages import render_table
 from zkbridge.common import clusters
 from zkbridge.common.config_fields import describe_type
 from zkbridge.launcher.ports import DEFAULT_PORT_RANGE

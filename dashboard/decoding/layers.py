@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import Annotated
 
 import msgspec
 
@@ -39,23 +38,25 @@ class Choice(msgspec.Struct, frozen=True):
 class Decoded(msgspec.Struct, frozen=True):
     """The decoded data of a znode: either ``text`` or ``hex``."""
 
-    # The last decoder that was used.
     decoder: str
-    # All decoders that were used, the outermost first.
+    """The last decoder that was used."""
     layers: list[Choice]
-    language: Annotated[str, msgspec.Meta(description="json, xml, yaml, properties or text; empty for `hex`")]
+    """All decoders that were used, the outermost first."""
+    language: str
+    """'json', 'xml', 'yaml', 'properties' or 'text'. It is empty for `hex`."""
     text: str | None
-    # The bytes that could not be decoded, in hexadecimal.
     hex: str | None
-    # The full length in bytes, before truncation.
+    """The bytes that could not be decoded, in hexadecimal."""
     length: int
+    """The full length in bytes, before truncation."""
     truncated: bool
-    # A description of any truncation or decoder failure. Empty if there was none.
+    """Whether the result reached its limit of 1 MB or, for a value over 5 kB, of 200 times the input."""
     warning: str
-    # The decoders that might be able to decode the znode's original bytes, with the most likely one first.
+    """A description of any truncation or decoder failure. Empty if there was none."""
     choices: list[Choice]
-    # A guess at the text encoding, if the bytes could not be decoded. The guess is often wrong.
+    """The decoders that might be able to decode the znode's original bytes, with the most likely one first."""
     guess: Choice | None
+    """A guess at the text encoding, if the bytes could not be decoded. The guess is often wrong."""
 
 
 class WorkerRequiredError(Exception):

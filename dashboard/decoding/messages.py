@@ -13,8 +13,8 @@ class DecoderInfo(msgspec.Struct, frozen=True):
     name: str
     label: str
     plugin: bool = False
-    # Why the plugin failed to load, or ''.
     problem: str = ""
+    """Why the plugin failed to load, or ''."""
 
 
 class Decode(msgspec.Struct, frozen=True, tag="decode"):

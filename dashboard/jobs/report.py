@@ -65,14 +65,14 @@ class Difference(Message, frozen=True):
     status: str
     differs: list[str] = []
     source: bool = False
-    # For a restore: whether an application keeps changing the znode. Such rows come last.
     frequent: bool = False
-    # For the dry run of a restore: whether a newer znode has had children but has none now, like an idle lock.
+    """For a restore: whether an application keeps changing the znode. Such rows come last."""
     had_children: bool = False
-    # For the dry run of a restore: the last write of a znode that differs or would be deleted, in Unix ms.
+    """For the dry run of a restore: whether a newer znode has had children but has none now, like an idle lock."""
     mtime: int = 0
-    # For the import of a last known state: the last write in the file and in the cluster, in Unix ms, or 0 if unknown.
+    """For the dry run of a restore: the last write of a znode that differs or would be deleted, in Unix ms."""
     mtimes: list[int] = []
+    """For the import of a last known state: the last write in the file and in the cluster (Unix ms; 0 if unknown)."""
 
 
 class CounterReset(Struct):
@@ -109,50 +109,61 @@ class Report(Struct, omit_defaults=True):
     """
 
     counts: dict[str, int]
+    """The number of znodes by status.
+
+    A move counts its deletions at the source as 'delete', and an ACL change counts as 'overwrite'. With `existing` set
+    to 'skip', a znode that differs counts as 'different'. In a filtered delete, 'delete' includes descendants, 'keep'
+    counts the matches that are too recent or among the newest, and 'skip' the other matches that stay. In a restore,
+    'unknown-acl' counts the znodes with the same data and an unknown earlier ACL.
+    """
     differences: Sequence[Difference]
+    """Up to 1,000 znodes, as far as their paths fit into 200 kB. Conflicts, deletions and overwrites come first."""
     truncated: bool
-    # Whether something was not copied or not compared, because it is unreadable or was not recorded.
     incomplete: bool = False
+    """Whether something was not copied or not compared, because it is unreadable or was not recorded."""
     counter_resets: list[CounterReset] = []
     counter_reset_count: int = 0
-    # What to consider first, such as what the application that owns the znodes says about changing them.
     warnings: list[str] = []
-    # In one sentence, what a completed job has written, or what the dry run of a transfer would write.
+    """What to consider first, such as what the application that owns the znodes says about changing them."""
     summary: str = ""
-    # For the dry run of a copy, move, import, upload or restore: what the rows do not show.
+    """In one sentence, what a completed job has written, or what the dry run of a transfer would write."""
     remarks: str = ""
-    # For the same dry runs: the number of existing znodes that differ, whatever happens to them.
+    """For the dry run of a copy, move, import, upload or restore: what the rows do not show."""
     differing_count: int = 0
-    # For a dry run: one sentence for each ACL that new znodes would inherit.
+    """For the dry run of a transfer: the number of existing znodes that differ, whatever happens to them."""
     inherited_acls: list[str] = []
-    # For a dry run: the number of existing znodes whose ACL the job may replace. It records their ACLs first.
+    """For a dry run: one sentence for each ACL that new znodes would inherit."""
     acl_change_count: int = 0
-    # For a job that applies a dry run: the zxid of the last transaction before the job started.
+    """For a dry run: the number of existing znodes whose ACL the job may replace. It records their ACLs first."""
     zxid: str = ""
-    # For the same jobs: the `before` of a restore to the state just before the job. On-demand mode has none.
+    """For a job that applies a dry run: the zxid of the last transaction before the job started."""
     undo_before: str = ""
-    # For a filtered delete: the reference time for computing the ages of znodes.
+    """For an applied dry run: the `before` of a restore to the state just before it. On-demand mode has none."""
     as_of: int = 0
-    # For a filtered delete: how many of the selected znodes could be restored.
+    """For a filtered delete: the reference time for computing the ages of znodes."""
     restorable: Restorable | None = None
-    # For a restore: the moment that it goes back to, or else the bursts of changes to choose from, newest first.
+    """For a filtered delete: how many of the selected znodes could be restored."""
     restore_point: RestorePoint | None = None
+    """For a restore: the moment that it goes back to."""
     bursts: list[Burst] = []
-    # If there may be earlier bursts, the `bursts_before` that lists them. In a busy subtree, `bursts` can be empty.
+    """For a restore without a moment: up to 20 bursts of changes to choose from, newest first."""
     next_bursts: str = ""
-    # For the dry run of a restore: the changes just before `restore_point`, which stay.
+    """If there may be earlier bursts, the `bursts_before` that lists them. In a busy subtree, `bursts` can be empty."""
     context: RestoreContext | None = None
-    # For a restore: the number of znodes that differ and change often, whether or not they are left out.
-    # It is absent if there are too many such znodes to mark them all.
+    """For the dry run of a restore: the changes just before `restore_point`, which stay."""
     frequent_count: int = 0
-    # For a restore: the number of newer znodes that `delete_extra` deletes, or would delete.
+    """For a restore: the number of znodes that differ and change often, whether or not they are left out.
+
+    It is absent if there are too many such znodes to mark them all.
+    """
     newer_count: int = 0
-    # For a restore: why `delete_extra` is not possible.
+    """For a restore: the number of newer znodes that `delete_extra` deletes, or would delete."""
     delete_refusal: str = ""
-    # For a restore: if values were missed, the `before` that precedes those writes.
+    """For a restore: why `delete_extra` is not possible."""
     before_missed_write: str = ""
-    # For a restore: one sentence for each recorded ACL that was replaced at an unknown time.
+    """For a restore: if values were missed, the `before` that precedes those writes."""
     uncertain_acls: list[str] = []
+    """For a restore: one sentence for each recorded ACL that was replaced at an unknown time."""
 
 
 class StoredRow(Difference, frozen=True):

@@ -1,13 +1,12 @@
 """Generate docs/reference/messages.md from the protocol's structs and their docstrings. ``make schemas`` runs this."""
 
-import re
 from collections.abc import Iterator
-from inspect import cleandoc
 
 import msgspec
 from msgspec import inspect
 
-from dashboard.management.reference_pages import read_field_docstrings, render_table, unwrap
+from dashboard.core.field_docstrings import read_field_docstrings, split_class_docstring
+from dashboard.management.reference_pages import render_table
 from zkbridge.protocol.schema import FRAMES, TOPIC_VALUES
 
 INTRODUCTION = """\
@@ -30,9 +29,6 @@ TYPE_NAMES: dict[type, str] = {
     inspect.BoolType: "boolean",
     inspect.RawType: "object",
 }
-
-# An entry in the "Attributes" section of a docstring, with its continuation lines.
-ATTRIBUTE_PATTERN = re.compile(r"^    (\w+): (.*(?:\n {8}.*)*)", re.MULTILINE)
 
 
 def render() -> str:
@@ -66,8 +62,8 @@ def _describe_type(info: inspect.Type, sections: dict[str, str]) -> str:
 
 
 def _describe_message(message: inspect.StructType, sections: dict[str, str]) -> Iterator[str]:
-    summary, _, attributes = cleandoc(message.cls.__doc__ or "").partition("\n\nAttributes:\n")
-    meanings = dict(ATTRIBUTE_PATTERN.findall(attributes)) | read_field_docstrings(message.cls)
+    summary, _ = split_class_docstring(message.cls)
+    meanings = read_field_docstrings(message.cls)
     yield f"## {message.cls.__name__}"
     if summary:
         yield summary
@@ -76,7 +72,7 @@ def _describe_message(message: inspect.StructType, sections: dict[str, str]) -> 
             f"`{field.encode_name}`",
             _describe_type(field.type, sections),
             _format_default(field),
-            unwrap(meanings.get(field.name, "")),
+            meanings.get(field.name, ""),
         )
         for field in message.fields
     )

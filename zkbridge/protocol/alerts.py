@@ -90,27 +90,33 @@ class Alerts(Message, frozen=True):
 Name = Annotated[str, Meta(min_length=1, max_length=60)]
 """The name of a rule or a receiver."""
 
-RuleTable = Annotated[dict[str, Any], Meta(max_length=20)]
-"""A rule in the same format as in the configuration file. See `zkbridge.common.alert_rules.parse_rules`."""
+RuleTable = Annotated[
+    dict[str, Any], Meta(max_length=20, description="A rule, with the keys of the configuration file.")
+]
+"""See `zkbridge.common.alert_rules.parse_rules`."""
 
 
-Version = Annotated[str, Meta(max_length=60, description="the version of the rule when it was read")]
+Version = Annotated[str, Meta(max_length=60, description="The version of the rule when it was read.")]
 
 
 class CreateRule(Request, frozen=True):
     name: Name
+    """The name of the new rule."""
     rule: RuleTable
 
 
 class UpdateRule(Request, frozen=True):
     name: Name
+    """The name of the rule."""
     version: Version
     rule: RuleTable
     new_name: Name | None = None
+    """Also rename the rule."""
 
 
 class DeleteRule(Request, frozen=True):
     name: Name
+    """The name of the rule."""
     version: Version
 
 
@@ -151,11 +157,13 @@ class AlertRules(Message, frozen=True):
 
 
 class EvaluateRule(Request, frozen=True):
-    """``alerts.test``: evaluate a rule without saving it. With ``send``, also send a test notification."""
+    """``alerts.test``: evaluate a rule without saving it."""
 
     name: Name
+    """The name of the rule."""
     rule: RuleTable
     send: bool = False
+    """Also send a test notification to the rule's receivers."""
     actor: Actor = ""
 
 
@@ -176,6 +184,7 @@ class NotifyReceiver(Request, frozen=True):
     """``alerts.notify``: send a test notification to one receiver."""
 
     receiver: Name
+    """The name of the receiver."""
     actor: Actor = ""
 
 

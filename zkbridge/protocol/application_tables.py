@@ -20,6 +20,7 @@ STATUS_COLUMN = "status"
 
 class ReadTable(Request, frozen=True):
     path: Path
+    """The `path` of the application."""
     table: Annotated[str, Meta(max_length=200)] = ""
     """The table's ID, or empty for the application's default table."""
     filter: Annotated[str, Meta(max_length=MAX_FILTER_CHARS)] = ""
@@ -32,7 +33,9 @@ class ReadTable(Request, frozen=True):
     sort: Annotated[str, Meta(max_length=200)] = STATUS_COLUMN
     """The ID of the column to sort by. The prefix ``-`` reverses the order."""
     offset: Annotated[int, Meta(ge=0, lt=2**31)] = 0
+    """The index of the first row."""
     limit: Annotated[int, Meta(ge=1, le=MAX_PAGE_ROWS)] = DEFAULT_PAGE_ROWS
+    """The page size."""
     wait: Annotated[float, Meta(ge=0, le=MAX_WAIT_SECONDS)] = MAX_WAIT_SECONDS
     """How many seconds to wait for the rows to be up to date."""
     allow_stale: AllowStale = False

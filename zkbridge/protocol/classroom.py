@@ -156,15 +156,19 @@ class AnswerQuestion(Request, frozen=True):
     """``participant.answer``: vote as the user ``actor``. Once admission is closed, only participants can vote."""
 
     question: str
+    """The ID of the current question."""
     option: str
+    """The letter of the chosen option."""
     actor: Actor = ""
 
 
 class AskQuestion(Request, frozen=True):
-    """``classroom.question``: replace the current question. There must be two to six options."""
+    """``classroom.question``: replace the current question."""
 
     text: str
+    """The question."""
     options: list[str]
+    """Two to six possible answers."""
     source: Annotated[Literal["lecturer", "scenario"], INTERNAL] = "lecturer"
     introduction: Annotated[str, INTERNAL] = ""
 
@@ -176,16 +180,19 @@ class QuestionOpened(Message, frozen=True):
 
 
 class ShowPage(Request, frozen=True):
-    """``classroom.show``: present a page for the class to follow. An empty URL stops the presentation."""
+    """``classroom.show``: present a page for the class to follow."""
 
     url: str
+    """A page such as ``/znodes?znode=%2Fa``. An empty URL stops the presentation."""
 
 
 class CloseVoting(Request, frozen=True):
-    """``classroom.question.close``: close the voting, and reveal the answer if ``correct`` is given."""
+    """``classroom.question.close``: close the voting."""
 
     correct: str = ""
+    """The letter of the correct option. If it is given, the answer is revealed."""
     explanation: str = ""
+    """Why that option is correct."""
 
 
 class ParticipantHeartbeat(Request, frozen=True):

@@ -72,10 +72,11 @@ class SetData(Request, frozen=True):
 
 
 class DeleteZnode(Request, frozen=True):
-    """``znode.delete``: delete a znode without children. ``version`` is the expected version, or -1 for any."""
+    """``znode.delete``: delete a znode without children."""
 
     path: ZnodePath
     version: Version
+    """The expected version, or -1 for any."""
     czxid: OptionalHex = ""
     """The expected czxid, or empty for any."""
     mzxid: OptionalHex = ""
@@ -144,11 +145,13 @@ class ZnodeContents(Message, frozen=True):
 
 
 class UseIdentity(Request, frozen=True):
-    """``identity.use``: read a znode with the ``digest`` identity of this user and password."""
+    """``identity.use``: read a znode with another identity."""
 
     path: ZnodePath
     user: Annotated[str, Meta(max_length=200, pattern="^[^:\0]+$")]
+    """The user of the ``digest`` identity."""
     password: Annotated[str, Meta(min_length=1, max_length=1_000)]
+    """The password of that user."""
 
 
 class IdentityChild(Message, frozen=True):

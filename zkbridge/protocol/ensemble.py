@@ -355,15 +355,14 @@ class ServerList(Message, frozen=True):
 
 
 class RestartServers(Request, frozen=True):
-    """``ensemble.restart``: start or cancel a rolling restart, or skip or confirm the server ``id``.
-
-    Returns the `RollingRestart`. If the quorum needs every server and ``force`` is not set, the command fails with
-    ``would-lose-quorum``.
-    """
+    """``ensemble.restart``: control a rolling restart. Returns the `RollingRestart`."""
 
     action: Literal["start", "skip", "confirm", "cancel"] = "start"
+    """'skip' leaves out a pending server. 'confirm' allows the next server's restart despite critical problems."""
     id: Annotated[str, Meta(max_length=80)] = ""
+    """The server to skip or confirm."""
     force: bool = False
+    """Start even if the quorum needs every server. By default, that fails with ``would-lose-quorum``."""
     actor: Actor = ""
 
 
@@ -395,7 +394,9 @@ class ServerSpec(Request, frozen=True):
     """
 
     id: str
+    """The number in the server's ``myid`` file."""
     host: str
+    """The address at which the other servers reach it."""
     quorum_port: Port
     """The port on which the server accepts followers while it is the leader."""
     election_port: Port
@@ -403,15 +404,20 @@ class ServerSpec(Request, frozen=True):
     client_port: Port
     """The port for client connections."""
     role: PeerType = "participant"
+    """A participant has a vote, and an observer has none."""
     client_host: str = ""
+    """The address of the client port. Empty means all interfaces."""
 
 
 class Reconfigure(Request, frozen=True):
-    """A membership change. ``version`` is the expected configuration version, or empty to accept any version."""
+    """A membership change."""
 
     version: OptionalHex = ""
+    """The expected configuration version, from a preview. Only a preview can omit it."""
     add: Annotated[list[ServerSpec], Meta(max_length=50)] = []
+    """The servers to add."""
     remove: Annotated[list[ServerId], Meta(max_length=50)] = []
+    """The IDs of the servers to remove."""
     roles: Annotated[dict[ServerId, PeerType], Meta(max_length=50)] = {}
     """New roles for existing members, by server ID."""
 

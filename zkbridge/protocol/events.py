@@ -135,12 +135,19 @@ class Events(Message, frozen=True):
 
 
 class ReadEvents(Request, frozen=True):
-    """``events.read``: list the events that match all of the given filters. ``path`` matches a subtree."""
+    """``events.read``: list the events that match all of the given filters."""
 
     since: UnixMs | None = None
+    """The start of the time range (Unix ms). An event matches if any part of it, from ``earliest`` to ``at``, does."""
     until: UnixMs | None = None
+    """The end of the time range (Unix ms)."""
     kind: list[EventKind] = []
+    """Only these kinds."""
     server: Annotated[str, Meta(max_length=200)] = ""
+    """Only events about this server."""
     session: OptionalHex = ""
+    """Only events about this session."""
     path: ZnodePath | None = None
+    """Only events about this subtree, and the summaries of changes under an ancestor, which may include it."""
     limit: Annotated[int, Meta(ge=1, le=MAX_EVENTS_PER_PAGE)] = 100
+    """The page size."""

@@ -43,31 +43,33 @@ class PastValues(Message, frozen=True, kw_only=True):
 
 
 class ReadHistory(ReadValues, frozen=True):
-    """``history.read``: list the changes to ``path`` in a time range.
-
-    If ``recursive`` is true, changes to descendants are included. ``after`` and ``before`` are exclusive bounds, and
-    each takes a change ID or a zxid. If more than ``limit`` changes match, the oldest are returned. Set ``latest`` to
-    get the newest instead.
-    """
+    """``history.read``: list the changes to ``path``, oldest first."""
 
     path: ZnodePath
     recursive: bool = False
+    """Whether to include the changes of descendants."""
     kind: Literal["", "created", "data", "deleted", "acl"] = ""
     """If set, list only changes of this kind."""
     text: Annotated[str, Meta(max_length=200)] = ""
     """If set, list only changes of znodes whose path contains this text, ignoring case."""
     since: UnixMs = 0.0
+    """The start of the time range (Unix ms)."""
     until: UnixMs = 1e15
+    """The end of the time range (Unix ms)."""
     after: ChangeId = ""
+    """List only changes after the one with this ID or zxid."""
     before: ChangeId = ""
+    """List only changes before the one with this ID or zxid."""
     limit: Annotated[int, Meta(ge=1, le=MAX_CHANGES_PER_PAGE)] = MAX_CHANGES_PER_PAGE
+    """The page size. A page also ends as soon as its values total 4,000,000 bytes."""
     latest: bool = False
+    """Whether to list the newest ``limit`` changes instead of the oldest."""
     gaps: bool = False
     """Whether to also list gaps in the history, and when an ancestor became unreadable or readable again."""
     ephemerals: bool = True
     """Whether to list changes of ephemeral znodes, and of sequential ones that were gone before they could be read."""
     session: OptionalHex = ""
-    """If set, list only changes by this session."""
+    """If set, list only changes by this session. This filter does not read the archive."""
     data: bool = True
     """Whether to include the data. Omitting it is faster, because no ACL checks are needed."""
     owners: bool = False
@@ -162,7 +164,9 @@ class ReadDiff(ReadValues, frozen=True):
 
     path: ZnodePath
     since: UnixMs
+    """The earlier time (Unix ms)."""
     until: UnixMs
+    """The later time (Unix ms)."""
     after: Annotated[Path, INTERNAL] = ""
 
 
@@ -322,10 +326,12 @@ class FoundRestorePoint(Message, frozen=True):
 
 
 class ReadTopic(ReadValues, frozen=True):
-    """``history.topic``: the value of a ``children``, ``znode`` or ``changes`` topic at a point in time."""
+    """``history.topic``: the value of a topic at a point in time."""
 
     topic: Annotated[str, Meta(max_length=MAX_TOPIC_KEY_LENGTH)]
+    """``children``, ``znode`` or ``changes`` with its parameters, such as ``children?path=%2Fapp``."""
     at: UnixMs
+    """The point in time (Unix ms)."""
 
 
 class PastTopic(PastValues, frozen=True):

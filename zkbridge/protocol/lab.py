@@ -173,27 +173,32 @@ class Lab(Message, frozen=True):
 
 
 class Target(Request, frozen=True):
-    """The node ('ceres') or server ('2') that a command acts on."""
+    """The node or server that a command acts on."""
 
     id: Annotated[str, full_match("[a-z][a-z-]{0,39}|(server-)?[0-9]{1,6}|0x[0-9a-f]{1,16}")]
+    """A node, such as 'ceres', or a server, such as '2'."""
     actor: Actor = ""
 
 
 class PauseNode(Target, frozen=True):
     seconds: FaultSeconds | None = None
+    """When the lab resumes the node. The default is 60."""
 
 
 class TakeDownServer(Target, frozen=True):
-    """Stop, kill or pause a server. A request that would cause a loss of quorum requires ``force``."""
+    """Stop, kill or pause a server."""
 
     seconds: FaultSeconds | None = None
+    """When the lab ends the fault. By default, a pause lasts 60 seconds, and a stopped or killed server stays down."""
     force: bool = False
+    """Proceed even if the ensemble would lose its quorum."""
 
 
 class WipeServer(Target, frozen=True):
-    """Erase a server's data and restart the server. A request that would cause a loss of quorum requires ``force``."""
+    """Erase a server's data and restart the server."""
 
     force: bool = False
+    """Proceed even if the ensemble would lose its quorum."""
 
 
 class WipedServer(Message, frozen=True):
@@ -202,7 +207,9 @@ class WipedServer(Message, frozen=True):
 
 class AddNodes(Request, frozen=True):
     count: Annotated[int, Meta(ge=1, le=MAX_NODES_PER_CALL)] = 1
+    """The number of nodes to start."""
     variant: Literal["chain", "herd"] = "chain"
+    """In an election, a 'chain' node watches its predecessor, and a 'herd' node watches the leader."""
     actor: Actor = ""
 
 
@@ -216,6 +223,7 @@ class AddedNodes(Message, frozen=True):
 
 class AddServer(Request, frozen=True):
     role: PeerType = "participant"
+    """A participant has a vote, and an observer has none."""
     actor: Actor = ""
 
 
@@ -235,14 +243,14 @@ class RemovedServer(Message, frozen=True):
 
 
 class LinkTarget(Request, frozen=True):
-    """The link that a command acts on: the traffic from ``from`` to ``to``, and back if ``bidirectional`` is set.
-
-    Each end is a node such as 'ceres', a server such as 'server-1', or 'ensemble' for all servers.
-    """
+    """The link that a command acts on."""
 
     origin: Endpoint = msgspec.field(name="from")
+    """The sender: a node such as 'ceres', a server such as 'server-1', or 'ensemble' for all servers."""
     to: Endpoint
+    """The receiver, in the same form."""
     bidirectional: bool = True
+    """Whether to include the traffic in the other direction."""
     actor: Actor = ""
 
     @property
@@ -251,20 +259,27 @@ class LinkTarget(Request, frozen=True):
 
 
 class PartitionLink(LinkTarget, frozen=True):
-    """Drop a link's traffic. A request that would cause a loss of quorum requires ``force``."""
+    """Drop a link's traffic."""
 
     seconds: FaultSeconds | None = None
+    """When the lab heals the link. The default is 60."""
     force: bool = False
+    """Proceed even if the ensemble would lose its quorum."""
 
 
 class SlowLink(LinkTarget, frozen=True):
-    """Degrade a link. ``latency`` and ``jitter`` are in ms, ``rate`` in kB/s and ``loss`` in percent."""
+    """Degrade a link."""
 
     seconds: FaultSeconds | None = None
+    """When the lab heals the link. The default is 60."""
     latency: Annotated[float, Meta(ge=0, le=60_000)] = 0
+    """The added delay in ms."""
     jitter: Annotated[float, Meta(ge=0, le=60_000)] = 0
+    """The random variation of the delay in ms."""
     rate: Annotated[float, Meta(ge=0, le=1_000_000)] = 0
+    """The bandwidth in kB/s, or 0 for no limit."""
     loss: Annotated[float, Meta(ge=0, le=90)] = 0
+    """The packet loss in percent."""
 
 
 class InjectedFault(Message, frozen=True):

@@ -281,8 +281,11 @@ class ReadIncidents(Request, frozen=True):
 
     id: Annotated[str, INTERNAL] = ""
     since: UnixMs | None = None
+    """The start of the time range (Unix ms)."""
     until: UnixMs | None = None
+    """The end of the time range (Unix ms)."""
     limit: Annotated[int, Meta(ge=1, le=1_000)] = 100
+    """The page size."""
 
 
 class ProblemTrend(Message, frozen=True):
@@ -293,19 +296,26 @@ class ProblemTrend(Message, frozen=True):
     """In the unit of the problem's measurement."""
 
 
-ProblemId = Annotated[str, Meta(min_length=1, description="the problem's ID")]
+ProblemId = Annotated[str, Meta(min_length=1, description="The ID of the problem.")]
 
 
 class CreateSilence(Request, frozen=True):
     """Without a problem, a check or a subject, the silence covers the whole cluster."""
 
     reason: Annotated[str, Meta(max_length=MAX_SILENCE_REASON_LENGTH, pattern=r"\S")]
-    problem: Annotated[str, Meta(description="the ID of an active problem, instead of a check and a subject")] = ""
-    check: Annotated[str, Meta(max_length=60, description="the ID of a check, or the name of a rule")] = ""
-    subject: Annotated[str, Meta(max_length=500, description="a server ID, a session ID or a path")] = ""
+    """Why nobody needs to be notified."""
+    problem: str = ""
+    """The ID of an active problem, instead of a check and a subject."""
+    check: Annotated[str, Meta(max_length=60)] = ""
+    """The ID of a check, or the name of a rule."""
+    subject: Annotated[str, Meta(max_length=500)] = ""
+    """A server ID, a session ID or a path."""
     starts_at: UnixMs | None = None
+    """When the silence starts (Unix ms). Defaults to now."""
     expires_at: UnixMs | None = None
+    """When the silence ends (Unix ms), instead of ``duration_seconds``."""
     duration_seconds: Annotated[int, Meta(ge=1, le=MAX_SILENCE_SECONDS)] | None = None
+    """How long the silence lasts. Defaults to two hours."""
 
     def to_silence(self, active: Iterable[Problem], author: str, now_ms: Ms) -> Silence:
         """Choose the ID and the times, which must be the same on every bridge, or raise `CommandError`."""
@@ -356,7 +366,9 @@ class EndSilence(Request, frozen=True):
 class DismissProblem(Request, frozen=True):
     problem: ProblemId
     reason: Annotated[str, Meta(max_length=500, pattern=r"\S")]
-    members: Annotated[list[str], Meta(max_length=100, description="fail if other members are missing")] | None = None
+    """Why the problem needs no action."""
+    members: Annotated[list[str], Meta(max_length=100)] | None = None
+    """If set, the request fails if the problem has other missing members."""
     actor: Actor = ""
 
 
@@ -368,3 +380,4 @@ class Dismissal(Message, frozen=True):
 
 class ScanRequest(Request, frozen=True):
     scan: ScanName
+    """'acls' reads the ACL of every znode, and 'replicas' compares the trees of the servers."""

@@ -36,13 +36,14 @@ class EncodedSegment(Message, frozen=True):
 
 
 class ReadRecordingOverview(Request, frozen=True):
-    """Summarize a time range, divided into ``buckets`` buckets of equal length."""
+    """Summarize a time range."""
 
     since: UnixMs | None = None
-    """Defaults to the start of the recording."""
+    """The start of the time range (Unix ms). Defaults to the start of the recording."""
     until: UnixMs | None = None
-    """Defaults to the current time."""
+    """The end of the time range (Unix ms). Defaults to the current time."""
     buckets: Annotated[int, Meta(ge=1, le=MAX_OVERVIEW_BUCKETS)] = 200
+    """The number of buckets in the histogram of znode changes."""
 
 
 MarkerKind = Literal["session", "fault", "server", "leader", "gap", "warning", "critical", "quorum"]
@@ -54,6 +55,7 @@ class RecordedMarker(Message, frozen=True):
 
     at: Ms
     kind: MarkerKind
+    """'warning' and 'critical' mean that a problem began, and 'gap' that Zooscope disconnected or reconnected."""
     message: str
     group: Path
     """The path of the affected group, such as an election, or an empty string if no group is affected."""
@@ -71,6 +73,8 @@ class RecordingOverview(Message, frozen=True):
     last: Ms
     change_counts: list[int]
     gaps: list[tuple[Ms, Ms]]
+    """The intervals in which nothing was recorded."""
     markers: list[RecordedMarker]
+    """Up to 200 notable events."""
     size_bytes: int = 0
     enabled: bool = True

@@ -22,6 +22,7 @@ class RunScenario(Request, frozen=True):
     """``scenario.run``: start a scenario and show its first step. Fails during another run or a fault."""
 
     name: ScenarioName
+    """The scenario, such as ``kill-leader``."""
     session: Hex = ""
     """The traced client that the scenario ``my-client`` tests."""
     actor: Actor = ""

@@ -54,13 +54,16 @@ MAX_SEARCH_LIMIT = 1_000
 
 
 class ReadSearch(Request, frozen=True):
-    """``search.read``: search paths and data once. ``limit`` applies separately to path matches and data matches."""
+    """``search.read``: search paths and data once."""
 
     q: Annotated[str, Meta(min_length=1, max_length=1_000)]
+    """What to search for in paths and data."""
     mode: Literal["substring", "glob", "regex"] = "substring"
+    """The syntax of ``q``, which ``zooscope docs protocol search`` describes."""
     limit: Annotated[int, Meta(ge=1, le=MAX_SEARCH_LIMIT)] = 200
+    """The maximum number of matches in paths, and separately in data."""
     full_data: bool = False
-    """Whether to search each znode's complete data instead of only the first bytes, which the bridge caches."""
+    """Whether to search complete values, for up to 20 seconds, instead of the first bytes, which the bridge caches."""
     allow_stale: AllowStale = False
 
 

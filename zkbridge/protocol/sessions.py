@@ -152,8 +152,11 @@ class ReadEndedSessions(Request, frozen=True):
     """``sessions.ended``: list the sessions that ended in a time range."""
 
     since: UnixMs | None = None
+    """The start of the time range (Unix ms)."""
     until: UnixMs | None = None
+    """The end of the time range (Unix ms)."""
     limit: Annotated[int, Meta(ge=1, le=MAX_ENDED_SESSIONS_PER_PAGE)] = 100
+    """The page size."""
     session: OptionalHex = ""
     """If set, list only this session."""
 
@@ -270,15 +273,14 @@ class PreviewExpiry(Request, frozen=True):
 class ExpireSession(Request, frozen=True):
     """Parameters of ``session.expire``, which returns an `ExpiredSession`.
 
-    ``ephemeral_count`` and ``fingerprint`` describe the preview that the user confirmed. The command fails with
-    ``invalid-state`` if the session now owns more znodes. It fails with ``wrong-version`` if the session owns newer
-    znodes or leads different groups. It fails with ``protected`` if the session owns a znode at or under one of
-    ``protected_paths``.
+    It fails with ``protected`` if the session owns a znode at or under one of ``protected_paths``.
     """
 
     id: SessionId
     ephemeral_count: Annotated[int, Meta(ge=0)] | None = None
+    """From the preview. If the session now owns more znodes, the command fails with ``invalid-state``."""
     fingerprint: Annotated[str, full_match("([0-9a-f]{1,16}-[0-9a-f]{12})?")] = ""
+    """From the preview. If the session now owns newer znodes or leads other groups, it fails with ``wrong-version``."""
     protected_paths: Annotated[list[Path], INTERNAL] = []
     actor: Actor = ""
 
@@ -301,10 +303,12 @@ class ExpiredSession(Message, frozen=True):
 
 
 class ReadWatches(Request, frozen=True):
-    """Optional filters by znode and by session."""
+    """``watches.read``: list the watches that the servers report."""
 
     path: Path = ""
+    """Only the watches on this znode."""
     session: OptionalHex = ""
+    """Only the watches of this session."""
 
 
 class WatchSource(Message, frozen=True):

@@ -13,9 +13,10 @@ MAX_USAGE_HOURS = 10_000
 
 
 class ReadUsage(Request, frozen=True):
-    """``usage.read``: report usage, totaling the changes of the last ``hours`` hours. 0 selects the whole history."""
+    """``usage.read``: report the size and the changes of the top subtrees."""
 
     hours: Annotated[int, Meta(ge=0, le=MAX_USAGE_HOURS)] = 0
+    """Total the changes of this many past hours. 0 selects the whole history."""
     scan: bool = False
     """Required in on-demand mode, where counting makes a server scan its whole tree several times."""
     path: ZnodePath = "/"
@@ -89,17 +90,18 @@ class Usage(Message, frozen=True):
 
 
 class ListSessionActivity(Request, frozen=True):
-    """``session.activity.list``: list the sessions that wrote to a subtree in a time range, most active first.
-
-    If ``path`` is the root, the list also includes known sessions that made no writes. ``text`` is a case-insensitive
-    filter that must match a whole session ID, or part of a name or address.
-    """
+    """``session.activity.list``: list the sessions that wrote to a subtree in a time range, most active first."""
 
     since: UnixMs = 0.0
+    """The start of the time range (Unix ms)."""
     until: UnixMs = 1e15
+    """The end of the time range (Unix ms)."""
     path: ZnodePath = "/"
+    """The root of the subtree. For ``/``, the list also includes known sessions that made no writes."""
     text: Annotated[str, Meta(max_length=200)] = ""
+    """A whole session ID, or part of a name or an address. Case is ignored."""
     limit: Annotated[int, Meta(ge=1, le=MAX_CHANGES_PER_PAGE)] = 100
+    """The maximum number of sessions."""
 
 
 class SessionActivity(Message, frozen=True):

@@ -84,16 +84,16 @@ class Workload(Message, frozen=True):
 
 
 class StartWorkload(Request, frozen=True):
-    """Parameters of ``workload.start``.
-
-    Set ``tasks`` to create that many tasks as fast as possible. Alternatively, set ``rate`` to create that many tasks
-    per second for the duration given by ``seconds``. Each task takes ``task_duration_ms`` milliseconds to complete.
-    """
+    """Parameters of ``workload.start``."""
 
     tasks: int = 0
+    """Create this many tasks as fast as possible, at most 100,000."""
     rate: int = 0
+    """Instead of ``tasks``, create this many tasks per second."""
     seconds: int = 60
+    """How long to create tasks at ``rate``, at most 600."""
     task_duration_ms: int = 20
+    """How long each task takes to complete."""
 
 
 class StopWorkload(Request, frozen=True):

@@ -45,7 +45,10 @@ MAX_LISTED_JOBS = 100
 
 @router.get("", summary="List your recent jobs (all users' jobs with audit.read)")
 async def list_jobs(request: ApiRequest) -> Jobs:
-    """Reports are omitted. To get a job's report, use `GET /api/jobs/{id}`."""
+    """Lists the last 100 jobs, without their reports.
+
+    With hidden or redacted paths, listing other users' jobs requires `users.manage`, and they have no details.
+    """
     await store.close_abandoned()
     username = None if await _can_view_all_jobs(request) else request.auth.get_username()
     cluster = clusters.get_cluster(request)
@@ -65,9 +68,12 @@ async def get(request: ApiRequest, id: JobId) -> JobResponse:
 
 @router.get("/{id}/values", summary="Get both versions of a znode in the report of your diff or dry run")
 async def get_values(
-    request: ApiRequest, id: JobId, row: Annotated[int, Meta(ge=0)], cluster: str = ""
+    request: ApiRequest,
+    id: JobId,
+    row: Annotated[int, Meta(ge=0, description="An index into `report.differences`.")],
+    cluster: Annotated[str, Meta(description="For a diff, repeat its `cluster`.")] = "",
 ) -> row_values.RowValues:
-    """`row` is an index into `report.differences`. For a diff, repeat its `cluster`."""
+    """The versions are read now, with your permissions on each cluster."""
     job = await _get_visible_job(request, id)
     report = load_report(job)
     has_values = job.kind in DIFF_KINDS or (job.kind in TRANSFER_KINDS and report.plan is not None)
@@ -122,6 +128,7 @@ def get_expiry(dry_run: models.Job) -> datetime:
 # A job's ID is valid on only one cluster, so it cannot cancel a job of another.
 @router.post("/{id}/cancel", summary="Cancel a job after its current step", needs_cluster=False)
 async def cancel(request: ApiRequest, id: JobId) -> JobResponse:
+    """Another user's job requires `users.manage`, or the permission that the job required."""
     job = await _get_visible_job(request, id)
     if not (
         job.user == request.auth.get_username()

@@ -11,6 +11,7 @@ from msgspec import Meta, Struct
 from dashboard.api.point_in_time import (
     At,
 )
+from dashboard.api.schemas import ListAll
 from dashboard.api.znodes import (
     AclEntries,
 )
@@ -29,8 +30,22 @@ MAX_EXCLUDED_PATHS = 1_000
 JobState = Literal["running", "done", "failed", "canceled", "unknown"]
 ExistingPolicy = Literal["fail", "skip", "overwrite"]
 EphemeralPolicy = Literal["skip", "persistent"]
-# The znodes at the destination that a job neither writes nor deletes. A final * matches any rest of a path.
-Exclusions = Annotated[list[ZnodePath], Meta(max_length=MAX_EXCLUDED_PATHS)]
+Exclusions = Annotated[
+    list[ZnodePath],
+    Meta(
+        max_length=MAX_EXCLUDED_PATHS,
+        description="Full paths at the destination that are neither written nor deleted. A final `*` matches any rest "
+        "of a path. The descendants of a new znode are skipped with it, but not those of an existing one. An extra "
+        "subtree is kept as a whole. In a query, repeat the parameter.",
+    ),
+]
+DeleteExtra = Annotated[
+    bool,
+    Meta(
+        description="Delete the znodes at the destination that are not in the source, which requires "
+        "`subtree.delete`. By default, the report counts them as 'extra'."
+    ),
+]
 Count = Annotated[int, Meta(ge=1, lt=1 << 31)]
 
 
@@ -47,22 +62,22 @@ class Parameters(Message, frozen=True, forbid_unknown_fields=True):
     skip_acl_recording: bool | None = None
     include_changes: bool | None = None
     to: str | None = None
-    # The time range of a diff with the past, as Unix time in ms.
     since: float | None = None
+    """The time range of a diff with the past, as Unix time in ms."""
     until: float | None = None
     left: str | None = None
     right: str | None = None
-    # The other cluster of a copy or a diff. A private cluster is not named, and only `cluster_id` tells it apart.
     cluster: str | None = None
+    """The other cluster of a copy or a diff. A private cluster is not named, and only `cluster_id` tells it apart."""
     cluster_id: str | None = None
-    # The size in bytes and the digest of an uploaded file.
     length: int | None = None
+    """The size in bytes and the digest of an uploaded file."""
     sha256: str | None = None
     directory: str | None = None
     existing: ExistingPolicy | None = None
     ephemerals: EphemeralPolicy | None = None
-    # Whether a transfer copies ACLs, or the entries of an ACL change, which are masked and identified by `acl_id`.
     acl: bool | list[AclEntry] | None = None
+    """Whether a transfer copies ACLs, or the entries of an ACL change, which are masked and identified by `acl_id`."""
     acl_id: str | None = None
     mode: Mode | None = None
     force: bool | None = None
@@ -95,10 +110,10 @@ class Plan(Struct):
     endpoint: str
     parameters: dict[str, Any]
     needs_file: bool
-    # Unix time in ms.
     expires_at: float
-    # Why applying the plan would fail.
+    """Unix time in ms."""
     obstacle: ErrorInfo | None
+    """Why applying the plan would fail."""
 
 
 class Job(Message, frozen=True, kw_only=True):
@@ -106,17 +121,20 @@ class Job(Message, frozen=True, kw_only=True):
 
     id: UUID
     kind: JobKind
+    """The kind of job, which is named after its endpoint."""
     user: str
     path: str
     parameters: Parameters
     state: JobState
+    """'unknown' means that the response to a batch of writes was lost."""
     done: int
     total: int | None = None
     message: str
+    """A summary of the result, in up to 2,000 characters."""
     problem: ErrorInfo | None = None
     report: Report | None = None
-    # Set only by `GET /api/jobs/{id}`, for your own dry run, until it is used or expires.
     plan: Plan | None = None
+    """Set only by `GET /api/jobs/{id}`, for your own dry run, until it is used or expires."""
     canceling: bool
     started_at: float
     ended_at: float | None = None
@@ -131,58 +149,74 @@ class Jobs(Struct):
 
 
 # Not validated as a UUID, so that a malformed ID gets the same response as an unknown one.
-JobId = Annotated[str, Meta(extra_json_schema={"format": "uuid"})]
+JobId = Annotated[str, Meta(description="The ID of the job.", extra_json_schema={"format": "uuid"})]
 
 
 class JobRequest(Request, frozen=True, kw_only=True):
     path: ZnodePath
-    # Save a plan and report what it would change.
+    """The root of the subtree."""
     dry_run: bool = False
-    # Apply the plan of this dry run, which must have the same parameters. Required unless `dry_run` is true.
+    """Save a plan and report what it would change."""
     dry_run_id: str = ""
-    # In on-demand mode, list even more than 100,000 children. The consent of a dry run also covers applying it.
+    """Apply the plan of this dry run, which must have the same parameters. Required unless `dry_run` is true."""
     list_all: bool = False
-    # Delete or replace ACLs without first recording those that the history lacks. It may differ from the dry run's.
+    """In on-demand mode, list even more than 100,000 children. The consent of a dry run also covers applying it."""
     skip_acl_recording: bool = False
+    """Delete or replace ACLs without first recording those that the history lacks. It may differ from the dry run's."""
 
 
 class DeleteRequest(JobRequest, frozen=True):
-    # Must equal `path`, to confirm the deletion. Required unless `dry_run` is true.
     confirm: str = ""
-    # Also delete the znodes that are created or changed after the dry run.
+    """Must equal `path`, to confirm the deletion. Required unless `dry_run` is true."""
     include_changes: bool = False
+    """Also delete the znodes that are created or changed after the dry run."""
 
 
 class FilteredDeleteRequest(JobRequest, frozen=True):
-    # Selects znodes by name. The pattern must match the whole name.
     pattern: Annotated[str, Meta(max_length=1_000)] = ""
+    """Selects znodes by name. The pattern must match the whole name."""
     syntax: Literal["glob", "regex"] = "glob"
-    # The minimum time since the last write to the znode or any of its descendants.
+    """The syntax of `pattern`."""
     older_than_seconds: Count | None = None
-    # Under each parent, keep this many of the most recently created znodes that match the pattern.
+    """The minimum time since the last write to the znode or any of its descendants."""
     keep_newest: Count | None = None
-    # The filter applies to znodes this many levels below `path`. 1 selects the children of `path`.
+    """Under each parent, keep this many of the most recently created znodes that match the pattern."""
     depth: Annotated[int, Meta(ge=1, le=MAX_PATH_DEPTH)] = 1
-    # Delete matching znodes together with their descendants. By default, a znode that has children is skipped.
+    """The filter applies to znodes this many levels below `path`. 1 selects the children of `path`."""
     recursive: bool = False
+    """Delete matching znodes together with their descendants. By default, a znode that has children is skipped."""
     include_ephemerals: bool = False
-    # Must equal `path`, to confirm the deletion. Required unless `dry_run` is true.
+    """Let the filter select ephemeral znodes."""
     confirm: str = ""
+    """Must equal `path`, to confirm the deletion. Required unless `dry_run` is true."""
 
 
 class TransferRequest(JobRequest, frozen=True):
-    # Skip ephemeral znodes, or create them as persistent ones.
     ephemerals: EphemeralPolicy = "skip"
-    # What to do if a destination znode already exists and differs from its source. Identical znodes are left alone.
+    """Skip ephemeral znodes, or create them as persistent ones."""
     existing: ExistingPolicy = "fail"
-    # Whether to copy ACLs. If false, new znodes inherit their parent's, unless `fallback_acl` is 'open'.
+    """What to do if a destination znode already exists and differs from its source.
+
+    'fail' changes nothing. Identical znodes are always skipped, so repeating a job resumes it.
+    """
     acl: bool = True
-    # What a new znode gets if its ACL cannot be copied. With 'open', any client can read and modify it.
+    """Whether to copy ACLs. If false, new znodes inherit their parent's, unless `fallback_acl` is 'open'."""
     fallback_acl: FallbackAcl = "fail"
-    # Whether existing znodes get the source's ACL or keep theirs. By default they get it, but none may grant more.
+    """What a new znode gets if its ACL cannot be copied.
+
+    With 'open', any client can read and modify it. With 'fail', such znodes have the status 'no-acl', and block the
+    job.
+    """
     existing_acls: ExistingAcls = "fail"
-    # Allow writing private data under an ACL that has more readers than the source's.
+    """Whether existing znodes get the source's ACL or keep theirs.
+
+    With 'fail', they get it, but those that would grant more have the status 'wider-acl', and block the job.
+    """
     expose_data: bool = False
+    """Allow writing private data under an ACL that has more readers than the source's.
+
+    By default, such znodes have the status 'exposed', and block the job.
+    """
 
     @property
     def rules(self) -> TransferRules:
@@ -192,83 +226,101 @@ class TransferRequest(JobRequest, frozen=True):
 
 
 class DestinationRequest(TransferRequest, frozen=True, kw_only=True):
-    # The destination path.
     to: ZnodePath
-    # Also create any missing ancestors of `to`. They have no data, and get the ACL of the nearest existing ancestor.
+    """The destination path."""
     parents: bool = False
+    """Also create any missing ancestors of `to`.
+
+    They have no data, and get the ACL of the nearest existing ancestor.
+    """
 
 
 class CopyRequest(DestinationRequest, frozen=True, kw_only=True):
-    # The destination cluster. Defaults to the current one.
     cluster: str = ""
-    # Delete the znodes at the destination that are not in the source. By default, they are only reported.
-    delete_extra: bool = False
-    # Copy the source as it is when the plan is applied. By default, a changed source is a conflict.
+    """The destination cluster, one of `copy_targets` in `GET /api/me`. Defaults to the current one."""
+    delete_extra: DeleteExtra = False
     include_changes: bool = False
+    """Copy the source as it is when the plan is applied. By default, a changed source is a conflict."""
     exclude: Exclusions = []
 
 
 class MoveRequest(DestinationRequest, frozen=True, kw_only=True):
-    # Must equal `path`, to confirm the move. Required unless `dry_run` is true.
     confirm: str = ""
+    """Must equal `path`, to confirm the move. Required unless `dry_run` is true."""
 
 
 class ImportRequest(TransferRequest, frozen=True, kw_only=True):
     path: ZnodePath | None = None  # type: ignore[assignment]
+    """The root of the destination. Defaults to the path that the file was exported from."""
     parents: bool = False
-    delete_extra: bool = False
+    """Also create any missing ancestors of `path`.
+
+    They have no data, and get the ACL of the nearest existing ancestor.
+    """
+    delete_extra: DeleteExtra = False
     exclude: Exclusions = []
 
 
 class UploadRequest(JobRequest, frozen=True, kw_only=True):
     directory: Annotated[str, Meta(max_length=1_000)] = ""
+    """Upload only this directory of the zip file."""
     fallback_acl: Literal["inherit", "open"] = "inherit"
-    delete_extra: bool = False
+    """Whether new znodes inherit their parent's ACL. With 'open', any client can read and modify them."""
+    delete_extra: DeleteExtra = False
     exclude: Exclusions = []
 
 
 class RecursiveAclRequest(JobRequest, frozen=True, kw_only=True):
-    # Must equal `path`, to confirm the change. Required unless `dry_run` is true.
     confirm: str = ""
+    """Must equal `path`, to confirm the change. Required unless `dry_run` is true."""
     acl: AclEntries
-    # 'replace' overwrites each ACL with `acl`. 'add' and 'remove' grant or revoke the permissions listed in `acl`.
+    """The entries to set, add or remove."""
     mode: Mode
-    # Allow removing the last ADMIN permission, after which nobody can change the ACL.
+    """'replace' overwrites each ACL with `acl`. 'add' and 'remove' grant or revoke the permissions listed in `acl`."""
     force: bool = False
+    """Allow removing the last ADMIN permission, after which nobody can change the ACL."""
 
 
 class RestoreRequest(TransferRequest, frozen=True, kw_only=True):
-    # The subtree is restored to its state just before this change. Optional after a clean deletion of `path`.
     before: ChangeId = ""
-    # Instead of `before`, restore the state at this time.
+    """Restore the state just before the change with this `id` or `zxid`. Optional after a clean deletion of `path`."""
     at: At = None
-    # Restore to this path instead of `path`.
+    """Instead of `before`, restore the state at this time (Unix ms). It also reads the archive."""
     to: ZnodePath | None = None
-    # Leave these znodes at the destination as they are. Their descendants are restored if they have a parent.
+    """Restore to this path instead of `path`."""
     exclude: Exclusions = []
-    # Also leave the znodes that change often as they are, such as a heartbeat or the items of a queue.
+    """Leave these znodes at the destination as they are.
+
+    Their descendants are restored if they have a parent. A final `*` matches any rest of a path.
+    """
     exclude_frequent: bool = False
-    # Delete the znodes that were created after the restored state. By default, they are only reported.
+    """Also leave the znodes that change often as they are, such as a heartbeat or the items of a queue."""
     delete_extra: bool = False
-    # Without `before` and `at`, list the bursts that precede the one with this `before`.
+    """Delete the znodes that were created after the restored state.
+
+    It requires `subtree.delete`. By default, they are only reported.
+    """
     bursts_before: ChangeId = ""
-    # Without `before` and `at`, list the bursts even after a clean deletion.
+    """Without `before` and `at`, list the bursts that precede the one with this `before`."""
     list_bursts: bool = False
-    # What to do with recorded ACLs that were replaced at an unknown time. 'ignore' treats them as unknown.
+    """Without `before` and `at`, list the bursts even after a clean deletion."""
     uncertain_acls: UncertainAcls = "fail"
+    """What to do with recorded ACLs that were replaced at an unknown time. 'ignore' treats them as unknown."""
 
 
 class HistoryDiffRequest(Request, frozen=True):
     path: ZnodePath
-    # The time range, as Unix time in ms.
     since: UnixMs = msgspec.field(name="from")
+    """The earlier time (Unix ms)."""
     until: UnixMs = msgspec.field(name="to")
+    """The later time (Unix ms)."""
 
 
 class DiffRequest(Request, frozen=True):
     left: ZnodePath
+    """The root of the first subtree."""
     right: ZnodePath
-    # The cluster of `right`. Defaults to the current one.
+    """The root of the second subtree."""
     cluster: str = ""
-    # In on-demand mode, list even more than 100,000 children.
-    list_all: bool = False
+    """The cluster of `right`. Defaults to the current one."""
+    list_all: ListAll = False

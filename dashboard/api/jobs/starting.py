@@ -49,6 +49,7 @@ from dashboard.api.point_in_time import (
     has_lost_data,
 )
 from dashboard.api.routing import Router
+from dashboard.api.schemas import ListAll
 from dashboard.api.uploads import UploadSpace
 from dashboard.api.znodes import (
     AclEntryRequest,
@@ -94,6 +95,7 @@ diff_uploads = UploadSpace()
 
 @router.post("/delete", status=202, summary="Delete a subtree recursively")
 async def delete(request: ApiRequest, body: DeleteRequest) -> JobResponse:
+    """Requires `subtree.delete`."""
     _check_confirmation(body, body.confirm)
     await _check_permissions(request.auth, "subtree.delete", _validate_non_root_path(body.path))
     parameters = _extract_parameters(body)
@@ -107,6 +109,7 @@ async def delete(request: ApiRequest, body: DeleteRequest) -> JobResponse:
 
 @router.post("/delete-filtered", status=202, summary="Delete znodes by name, age or count")
 async def delete_filtered(request: ApiRequest, body: FilteredDeleteRequest) -> JobResponse:
+    """Requires `subtree.delete`. See `zooscope docs filtered-delete`."""
     _check_confirmation(body, body.confirm)
     await _check_permissions(request.auth, "subtree.delete-filtered", _validate_non_root_path(body.path))
     if not (body.pattern or body.older_than_seconds or body.keep_newest):
@@ -129,6 +132,7 @@ async def delete_filtered(request: ApiRequest, body: FilteredDeleteRequest) -> J
 
 @router.post("/copy", status=202, summary="Copy a subtree")
 async def copy(request: ApiRequest, body: CopyRequest) -> JobResponse:
+    """Requires `subtree.copy`, on the destination cluster if `cluster` is set."""
     cluster = clusters.get_cluster(request)
     destination = None
     if body.cluster in ("", cluster.name):
@@ -177,6 +181,11 @@ async def _check_permissions(user: permissions.AnyUser, kind: JobKind, path: str
 
 @router.post("/move", status=202, summary="Move or rename a subtree")
 async def move(request: ApiRequest, body: MoveRequest) -> JobResponse:
+    """Requires `subtree.move`.
+
+    Up to 400 znodes are moved in one transaction. A larger subtree is copied, verified and then deleted. Znodes that
+    differ at `to` and are skipped remain at `path`, with their ancestors.
+    """
     _check_confirmation(body, body.confirm)
     _check_disjoint(body.path, body.to)
     for path in (body.path, body.to):
@@ -192,6 +201,7 @@ async def move(request: ApiRequest, body: MoveRequest) -> JobResponse:
 
 @router.post("/acl", status=202, summary="Set ACLs recursively")
 async def set_acl(request: ApiRequest, body: RecursiveAclRequest) -> JobResponse:
+    """Requires `subtree.acl`."""
     _check_confirmation(body, body.confirm)
     await _check_permissions(request.auth, "subtree.acl", body.path)
     entries = parse_acl(body.acl)
@@ -226,11 +236,10 @@ def _omit_password(entry: AclEntryRequest) -> AclEntryRequest:
 
 @router.post("/import", status=202, summary="Import an export file")
 async def import_(request: ApiRequest, query: ImportRequest) -> JobResponse:
-    """If `path` is omitted, znodes are imported at their original paths. See `zooscope docs export-format`.
+    """Requires `subtree.import`. Send the same file for the dry run and to apply it.
 
-    If `delete_extra` is true, znodes that are not in the file are deleted.
-
-    Send the file with `dry_run` first, and then again with that job's ID as `dry_run_id`.
+    The body is an export of up to 1 GB, optionally gzipped, or a file of zkui or ZooNavigator. See `zooscope docs
+    export-format`.
     """
     path = query.path
     if path is None:
@@ -274,12 +283,9 @@ async def _get_original_path(source: FileSource) -> str:
 
 @router.post("/upload", status=202, summary="Upload a zip of files")
 async def upload_zip(request: ApiRequest, query: UploadRequest) -> JobResponse:
-    """Writes each file to a znode under `path`, like `solr zk upconfig`.
+    """Requires `subtree.import`. Send the same file for the dry run and to apply it.
 
-    Set `directory` to upload only one directory of the zip file. New znodes inherit the ACL of their parent, unless
-    `fallback_acl` is `open`. If `delete_extra` is true, znodes that are not in the zip file are deleted.
-
-    Send the file with `dry_run` first, and then again with that job's ID as `dry_run_id`.
+    Writes each file to a znode under `path`, like `solr zk upconfig`. See `zooscope docs directories`.
     """
     await _check_permissions(request.auth, "subtree.upload", query.path, query.delete_extra)
     if query.delete_extra:
@@ -305,7 +311,10 @@ async def upload_zip(request: ApiRequest, query: UploadRequest) -> JobResponse:
 
 @router.post("/restore", status=202, summary="Restore a subtree from the history")
 async def restore(request: ApiRequest, body: RestoreRequest) -> JobResponse:
-    """Like an import of `GET /api/export?before=`, but it also reads the archive, and deletes only newer znodes."""
+    """Requires `subtree.export` and `subtree.import`.
+
+    Like an import of `GET /api/export?before=`, but it also reads the archive, and deletes only newer znodes.
+    """
     await permissions.check(request.auth, "subtree.export", validate_path(body.path))
     to = validate_path(body.to or body.path)
     await _check_permissions(request.auth, "subtree.restore", to, body.delete_extra)
@@ -401,7 +410,7 @@ async def diff(request: ApiRequest, body: DiffRequest) -> JobResponse:
 @router.post(
     "/diff-file", status=202, summary="Diff a subtree (left) against an export file (right)", needs_cluster=False
 )
-async def diff_file(request: ApiRequest, path: ZnodePath, list_all: bool = False) -> JobResponse:
+async def diff_file(request: ApiRequest, path: ZnodePath, list_all: ListAll = False) -> JobResponse:
     _validate_diff_path(path)
     async with diff_uploads.receive(request) as upload:
 

@@ -11,7 +11,7 @@ const PAGE_SIZE = 50;
  * have put a gap entry between the two writes.
  */
 const PREVIOUS_PAGE_SIZE = 10;
-/** The server ends a page early once its values total this many bytes (docs/reference/api.md). */
+/** The server ends a page early once its values total this many bytes (see the OpenAPI document). */
 const PAGE_DATA_BYTES = 4_000_000;
 // Reloads are throttled, because a znode can update 20 times per second, and a subtree even more often.
 const MIN_RELOAD_INTERVAL_MS = 500;

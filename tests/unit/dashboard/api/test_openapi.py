@@ -118,6 +118,23 @@ async def test_lone_surrogate_in_acl_is_rejected(operator: SignedInUser, hub: Fa
     assert not hub.calls
 
 
+def test_every_parameter_has_a_description() -> None:
+    schema = api.get_openapi_schema(path_prefix="/api/")
+    operations = [operation for methods in schema["paths"].values() for operation in methods.values()]
+    parameters = {
+        (operation["operationId"], parameter["name"]): parameter
+        for operation in operations
+        for parameter in operation["parameters"]
+    }
+    for title, component in schema["components"]["schemas"].items():
+        is_request = component.get("additionalProperties") is False
+        # A job's response repeats the parameters of its request, in structs that reject unknown fields too.
+        if is_request and title not in ("Parameters", "AclEntry"):
+            parameters |= {(title, name): field for name, field in component["properties"].items()}
+    assert {("history_list_changes", "from"), ("RestoreRequest", "dry_run")} <= parameters.keys()
+    assert [key for key, parameter in parameters.items() if not parameter.get("description")] == []
+
+
 def test_every_tag_has_a_description() -> None:
     schema = api.get_openapi_schema(path_prefix="/api/")
     used = {tag for methods in schema["paths"].values() for operation in methods.values() for tag in operation["tags"]}

@@ -14,7 +14,6 @@ from dashboard.live import browser_connection, consumer, hub
 from dashboard.management import message_reference
 from tests import ROOT
 from zkbridge.protocol import topics
-from zkbridge.protocol.calls import LAB_METHODS
 from zkbridge.protocol.frames import (
     MAX_BROWSER_FRAME_BYTES,
     ClientFrame,
@@ -60,11 +59,6 @@ def test_reference_lists_every_topic_and_parameter() -> None:
     for name, parameters in topics.TOPIC_PARAMETERS.items():
         documented = set(re.findall(r"`(\w+)`", rows[name])) & set().union(*topics.TOPIC_PARAMETERS.values())
         assert parameters <= documented, name
-
-
-def test_reference_lists_every_action() -> None:
-    for method in LAB_METHODS:
-        assert f"`{method}`" in API["Actions"]
 
 
 def test_reference_lists_every_error_code_with_its_status() -> None:
