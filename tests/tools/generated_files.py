@@ -20,6 +20,7 @@ from dashboard.cli import config_reference
 from dashboard.management import endpoint_schema, message_reference
 from tests import ROOT
 from tests.integration.upgrades import formats
+from tests.tools import cli_reference
 from tests.unit.zkbridge.features.znodes import children_fixture
 from zkbridge.features.health.check import Check
 from zkbridge.features.health.rule_kinds import KINDS
@@ -79,6 +80,8 @@ def render_files() -> Iterator[tuple[Path, str]]:
     yield ROOT / "static/test/playback/windows.json", children_fixture.render()
     yield ROOT / "docs/reference/messages.md", message_reference.render()
     yield ROOT / "docs/reference/configuration.md", config_reference.render()
+    cli_page = ROOT / "docs/reference/cli.md"
+    yield cli_page, cli_reference.render(cli_page.read_text("utf-8"))
     for file in FORMATS:
         # An existing description is what the guard compares with, so only a release updates it.
         if not (path := formats.get_saved_path(file)).exists():

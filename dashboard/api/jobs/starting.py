@@ -238,8 +238,8 @@ def _omit_password(entry: AclEntryRequest) -> AclEntryRequest:
 async def import_(request: ApiRequest, query: ImportRequest) -> JobResponse:
     """Requires `subtree.import`. Send the same file for the dry run and to apply it.
 
-    The body is an export of up to 1 GB, optionally gzipped, or a file of zkui or ZooNavigator. See `zooscope docs
-    export-format`.
+    The body is an export of up to 1 GB, optionally gzipped, or a file of zkui or ZooNavigator.
+    See `zooscope docs export-format`.
     """
     path = query.path
     if path is None:

@@ -1,7 +1,6 @@
 """What all commands have in common: help, completion, usage errors and lazy loading."""
 
 import os
-import re
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -36,7 +35,7 @@ def complete(line: str) -> set[str]:
 
 
 @pytest.mark.parametrize("name", COMMANDS)
-def test_command_has_help_examples_completion_and_a_reference(name: str) -> None:
+def test_command_has_help_examples_and_completion(name: str) -> None:
     arguments = name.split()
     help_text = invoke("help", *arguments).stdout
     assert help_text == invoke(*arguments, "-h").stdout
@@ -50,10 +49,6 @@ def test_command_has_help_examples_completion_and_a_reference(name: str) -> None
     flags = {flag for option in options for flag in option.opts if flag.startswith("--")}
     assert arguments[-1] in complete(name)
     assert flags <= complete(f"{name} --")
-    reference = (ROOT / "docs/reference/cli.md").read_text()
-    titles = {"Client commands", arguments[0], name, "serve" if name in ("adopt", "bridge") else name}
-    sections = [section for section in re.split(r"\n#+ ", reference) if section.partition("\n")[0] in titles]
-    assert flags <= set(re.findall(r"--[a-z-]+", "".join(sections)))
 
 
 @pytest.mark.parametrize(
