@@ -105,7 +105,7 @@ class Report(Struct, omit_defaults=True):
     """The differences that a job found. ``truncated`` is true if only some of them are listed.
 
     ``counter_reset_count`` is the number of parents whose sequence counter is not preserved. ``counter_resets`` lists
-    the first few of them.
+    the first few of them. All fields but ``counts``, ``differences``, ``truncated`` and ``incomplete`` are provisional.
     """
 
     counts: dict[str, int]

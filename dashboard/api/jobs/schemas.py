@@ -294,16 +294,16 @@ class RestoreRequest(TransferRequest, frozen=True, kw_only=True):
     Their descendants are restored if they have a parent. A final `*` matches any rest of a path.
     """
     exclude_frequent: bool = False
-    """Also leave the znodes that change often as they are, such as a heartbeat or the items of a queue."""
+    """Also leave the znodes that change often as they are, such as a heartbeat or a queue's items. Provisional."""
     delete_extra: bool = False
     """Delete the znodes that were created after the restored state.
 
     It requires `subtree.delete`. By default, they are only reported.
     """
     bursts_before: ChangeId = ""
-    """Without `before` and `at`, list the bursts that precede the one with this `before`."""
+    """Without `before` and `at`, list the bursts that precede the one with this `before`. Provisional."""
     list_bursts: bool = False
-    """Without `before` and `at`, list the bursts even after a clean deletion."""
+    """Without `before` and `at`, list the bursts even after a clean deletion. Provisional."""
     uncertain_acls: UncertainAcls = "fail"
     """What to do with recorded ACLs that were replaced at an unknown time. 'ignore' treats them as unknown."""
 
