@@ -101,12 +101,14 @@ TAG_DESCRIPTIONS = {
     "recording": "The state of the cluster at an earlier time.",
     "applications": "Leaders and members of the applications that use the ensemble.",
     "sessions": "Client sessions, watches and tracing.",
-    "ensemble": "Servers, their metrics and settings, reconfiguration and rolling restarts.",
-    "health": "Problems, advice, incidents, silences and scans.",
-    "alerts": "Alerts and their rules.",
-    "users": "The current user, and user management.",
-    "tokens": "Your API tokens.",
-    "audit": "The audit log.",
+    "ensemble": "Servers, their metrics and settings, reconfiguration and rolling restarts. "
+    "Changes require `ensemble.reconfig`, `ensemble.restart` or `ensemble.accept`.",
+    "health": "Problems, advice, incidents, silences and scans. "
+    "Silencing and dismissing require `health.silence`, and scans `health.scan`.",
+    "alerts": "Alert rules and test notifications. They require `alerts.change`.",
+    "users": "The current user, and user management, which requires `users.manage` on all clusters.",
+    "tokens": "Your API tokens. These operations require a session, and reject tokens.",
+    "audit": "The audit log, which requires `audit.read`.",
 }
 
 if settings.HAS_LAB:

@@ -68,7 +68,7 @@ def _object(properties: dict[str, Schema], required: list[str] | None = None) ->
 def _simplify(node: Any) -> Any:
     """Convert to JSON Schema draft 7 and forbid additional properties.
 
-    Descriptions are dropped. Titles are dropped too, because each one would become a TypeScript type alias.
+    Descriptions and examples are dropped. Titles are dropped too, because each one would become a TypeScript type alias.
     """
     if isinstance(node, list):
         return [_simplify(item) for item in node]
@@ -79,7 +79,7 @@ def _simplify(node: Any) -> Any:
     result = {
         key: _simplify(value)
         for key, value in node.items()
-        if not (key in ("title", "description") and isinstance(value, str))
+        if not (key in ("title", "description", "examples") and not isinstance(value, dict))
     }
     if "prefixItems" in result:
         result["items"] = result.pop("prefixItems")

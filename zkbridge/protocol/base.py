@@ -33,10 +33,14 @@ def full_match(pattern: str) -> Meta:
 # The types below are for parameters. Their constraints also appear in the OpenAPI document.
 
 # The pattern only documents the format. `zkbridge.protocol.topics.check_path` gives better error messages.
-ZnodePath = Annotated[str, Meta(description="The path of the znode.", extra_json_schema={"pattern": "^(/|(/[^/]+)+)$"})]
+ZnodePath = Annotated[
+    str, Meta(description="The path of the znode.", examples=["/app"], extra_json_schema={"pattern": "^(/|(/[^/]+)+)$"})
+]
 UnixMs = Annotated[float, Meta(ge=0, le=1e15)]
-SessionId = Annotated[str, full_match("0x[0-9a-f]{1,16}"), Meta(description="The ID of the session.")]
-OptionalHex = Annotated[str, full_match("(0x[0-9a-f]{1,16})?")]
+SessionId = Annotated[
+    str, full_match("0x[0-9a-f]{1,16}"), Meta(description="The ID of the session.", examples=["0x1000a"])
+]
+OptionalHex = Annotated[str, full_match("(0x[0-9a-f]{1,16})?"), Meta(examples=[""])]
 AllowStale = Annotated[bool, Meta(description="Answer from the last known state if the ensemble is unavailable.")]
 
 # Marks a parameter that Zooscope sets, and that the REST API therefore neither documents nor accepts.

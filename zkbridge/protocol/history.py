@@ -26,7 +26,7 @@ SHORT_LIFETIME_MS = 60_000
 
 # The ``id`` of a recorded change (see `zkbridge.features.history.change_ids`), or its ``zxid``.
 CHANGE_ID_PATTERN = "[0-9a-f]{1,16}-[0-9a-f]{1,8}(-[0-9a-f]{1,15}-[0-9a-f]{1,8})?(-gap)?|0x[0-9a-f]{1,16}"
-ChangeId = Annotated[str, full_match(f"({CHANGE_ID_PATTERN})?")]
+ChangeId = Annotated[str, full_match(f"({CHANGE_ID_PATTERN})?"), Meta(examples=[""])]
 
 
 class ReadValues(Request, frozen=True, kw_only=True):

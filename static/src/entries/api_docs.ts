@@ -19,6 +19,8 @@ SwaggerUIBundle({
   domNode: container,
   url: container.dataset["schemaUrl"],
   deepLinking: true,
+  // Otherwise, each field on the tab "Schema" needs its own click to show its description.
+  defaultModelExpandDepth: 2,
   requestInterceptor: addCsrfToken,
   // Keeps the CSRF token out of the curl commands that users copy and share.
   showMutatedRequest: false,
