@@ -15,8 +15,6 @@ from zkbridge.protocol.topics import InvalidTopicError, check_new_path
 from zkbridge.protocol.znodes import MissingDataReason, ZnodeKind
 
 FORMAT_VERSION = 2
-# Format version 1 could not represent null data or znodes larger than 1 MB.
-SUPPORTED_VERSIONS = (1, 2)
 
 # Encoding at most doubles the size of the data. The remaining third of the limit is for the path and the ACL.
 MAX_LINE_BYTES = 3 * MAX_DATA_BYTES
@@ -205,11 +203,9 @@ class ExportReader:
         text = next(self._lines, b"")
         self._check_line_length(text)
         header = _decode_line(text, _header_decoder, self._line_number)
-        if header.format not in SUPPORTED_VERSIONS:
+        if header.format != FORMAT_VERSION:
             raise InvalidExportError(
-                self._line_number,
-                f"format {header.format} is not supported. "
-                f"Zooscope reads formats {' and '.join(map(str, SUPPORTED_VERSIONS))}.",
+                self._line_number, f"format {header.format} is not supported. Zooscope reads format {FORMAT_VERSION}."
             )
         self._digest.update(text)
         return header
@@ -247,11 +243,7 @@ class ExportReader:
             raise InvalidExportError(self._line_number, "only an unreadable znode can have a missing_reason.")
         data = znode_line.text.encode() if znode_line.text is not None else znode_line.base64
         check_data_length(data, self._line_number)
-        # Format 1 did not distinguish null data from empty data.
-        is_null_ambiguous = data is None and not znode_line.unreadable and self.header.format == 1
-        if is_null_ambiguous:
-            data = b""
-        elif znode_line.unreadable:
+        if znode_line.unreadable:
             data = None
         if len(znode_line.acl) > MAX_ACL_BYTES:
             raise InvalidExportError(self._line_number, f"the ACL exceeds {MAX_ACL_BYTES:,} bytes.")
@@ -280,7 +272,6 @@ class ExportReader:
             sequence_counter=znode_line.sequence_counter,
             missing_reason=znode_line.missing_reason,
             mtime_ms=znode_line.mtime,
-            unspecified="null" if is_null_ambiguous else "",
         )
 
     def _check_trailer(self, trailer: Trailer, count: int) -> None:

@@ -55,7 +55,7 @@ def exports(draw: st.DrawFn) -> bytes:
     """Generate an export file, which may be truncated or contain an invalid byte or field."""
     header = {
         "zooscope": "export",
-        "format": 1,
+        "format": 2,
         "path": "/app",
         "cluster": "demo",
         "at": "2026-11-26T10:00:00Z",

@@ -39,7 +39,7 @@ TEXT_DATA = {"encoding": "text", "value": "hi"}
 EXPORT_RECORDS = (
     {
         "zooscope": "export",
-        "format": 1,
+        "format": 2,
         "path": "/x",
         "cluster": "c",
         "at": "2026-11-26T10:00:00Z",

@@ -110,7 +110,7 @@ def test_text_is_stored_as_text_and_binary_as_base64() -> None:
 
 
 VALID_LINES = [
-    b'{"zooscope":"export","format":1,"path":"/app"}\n',
+    b'{"zooscope":"export","format":2,"path":"/app"}\n',
     b'{"path":"","text":"top"}\n',
     b'{"path":"a"}\n',
     b'{"path":"a/b","base64":"AP8="}\n',
@@ -121,7 +121,7 @@ VALID_LINES = [
 def test_handwritten_file_is_accepted() -> None:
     assert [(item.path, item.data) for item in decode(b"".join(VALID_LINES))] == [
         ("", b"top"),
-        ("a", b""),
+        ("a", None),
         ("a/b", b"\0\xff"),
     ]
 
@@ -131,6 +131,7 @@ def test_handwritten_file_is_accepted() -> None:
     [
         (1, b"", "Line 1: "),
         (1, b"PK\x03\x04\n", "Line 1: invalid JSON."),
+        (1, b'{"zooscope":"export","format":1,"path":"/"}\n', "Line 1: format 1 is not supported"),
         (1, b'{"zooscope":"export","format":3,"path":"/"}\n', "Line 1: format 3 is not supported"),
         (2, b'{"path":"x"}\n', "Line 2: the first znode must be the root"),
         (3, b'{"path":"a","colour":"red"}\n', "Line 3: Object contains unknown field `colour`."),

@@ -29,21 +29,6 @@ async def test_import_restores_exported_subtree() -> None:
     assert tree.contents("/a") == before
 
 
-async def test_absent_data_in_format_1_matches_both_null_and_empty_data() -> None:
-    tree = FakeTree(*SMALL_TREE)
-    text = b"""{"zooscope":"export","format":1,"path":"/a","acl":false}
-{"path":""}
-{"path":"e"}
-{"end":true,"znodes":2}
-"""
-    for data, is_same in ((None, True), (b"", True), (b"x", False)):
-        tree.set("/a/e", data)
-        outcome = await make_import(tree, text, "/a").plan()
-        assert (outcome.report["counts"]["same"] == 2) == is_same
-    await make_import(tree, text, "/new").run()
-    assert tree.nodes["/new/e"].data == b""
-
-
 async def test_dry_run_reports_plan_without_writing() -> None:
     tree = FakeTree(*SMALL_TREE)
     text = await export_subtree(tree, "/a")
