@@ -323,14 +323,14 @@ def from_variables(environ: Mapping[str, str], title: str, directory: str) -> Cl
         return _build_cluster(name, table, directory, from_text=True)
     except _InvalidKeyError as error:
         key = "name" if error.key == "title" else error.key
-        raise ConfigError(f"{get_variable_name(key, error.subtable)}: {error.message}") from None
+        raise ConfigError(f"{format_location('', name, key, error.subtable)}: {error.message}") from None
 
 
 def read_variables(environ: Mapping[str, str]) -> dict[str, Any]:
     """Return the table that the variables describe. Its values are text, and have not been validated."""
 
     def read_table(struct: type[msgspec.Struct], subtable: str = "") -> dict[str, Any]:
-        keys = [key for key in struct.__struct_fields__ if subtable or key not in _KEYS_WITHOUT_VARIABLE]
+        keys = _list_keys_with_variable(struct)
         return {key: text for key in keys if (text := environ.get(get_variable_name(key, subtable), "").strip())}
 
     table = read_table(Cluster)
@@ -364,9 +364,16 @@ def list_cluster_variables() -> list[str]:
 
     `SECRET_VARIABLES` are not included.
     """
-    names = [get_variable_name(key) for key in Cluster.__struct_fields__ if key not in _KEYS_WITHOUT_VARIABLE]
-    names += [get_variable_name(key, table) for table, struct in SUBTABLES.items() for key in struct.__struct_fields__]
+    tables: dict[str, type[msgspec.Struct]] = {"": Cluster, **SUBTABLES}
+    names = (
+        get_variable_name(key, name) for name, struct in tables.items() for key in _list_keys_with_variable(struct)
+    )
     return [name for name in names if name not in SECRET_VARIABLES]
+
+
+def _list_keys_with_variable(struct: type[msgspec.Struct]) -> list[str]:
+    # An ``*_env`` key needs no variable, because one of `SECRET_VARIABLES` can hold the secret itself.
+    return [key for key in struct.__struct_fields__ if key not in _KEYS_WITHOUT_VARIABLE and not key.endswith("_env")]
 
 
 def reject_cluster_variables(environ: Mapping[str, str], context: str, advice: str) -> None:
@@ -387,7 +394,8 @@ def reject_cluster_variables(environ: Mapping[str, str], context: str, advice: s
 def format_location(file_name: str, cluster_name: str, key: str, subtable: str = "") -> str:
     """Format the location of a setting for an error message: its file, table and key, or its environment variable."""
     if not file_name:
-        return WEBHOOK_VARIABLE if subtable.startswith(_RECEIVERS) else get_variable_name(key, subtable)
+        variable = get_variable_name(key.removesuffix("_env"), subtable)
+        return WEBHOOK_VARIABLE if subtable.startswith(_RECEIVERS) else variable
     table_name = f"clusters.{cluster_name}.{subtable}" if subtable else f"clusters.{cluster_name}"
     table = f"{file_name}, [{table_name}]"
     return f"{table}, {key}" if key else table
@@ -402,7 +410,7 @@ def _refer_to_secret_variables(table: dict[str, Any], environ: Mapping[str, str]
 
     The table must not contain the secrets themselves, because the launcher writes the configuration to disk.
     """
-    if environ.get("ZOOSCOPE_DIGEST") and not {"digest_file", "digest_env"} & table.keys():
+    if environ.get("ZOOSCOPE_DIGEST") and "digest_file" not in table:
         table["digest_env"] = "ZOOSCOPE_DIGEST"
     if environ.get("ZOOSCOPE_SASL_PASSWORD") and "password_file" not in table.get("sasl", ()):
         table.setdefault("sasl", {}).setdefault("password_env", "ZOOSCOPE_SASL_PASSWORD")
@@ -410,7 +418,7 @@ def _refer_to_secret_variables(table: dict[str, Any], environ: Mapping[str, str]
         table[_RECEIVERS] = {"webhook": {"url_env": WEBHOOK_VARIABLE}}
     for subtable, key in (("heartbeat", "url"), ("bridges", "redis_url")):
         if table.get(subtable, {}).pop(key, ""):
-            table[subtable].setdefault(f"{key}_env", get_variable_name(key, subtable))
+            table[subtable][f"{key}_env"] = get_variable_name(key, subtable)
 
 
 def _from_table(name: str, table: Any, file_name: str, directory: str) -> Cluster:

@@ -239,7 +239,6 @@ def test_config_stores_the_names_of_secret_variables_instead_of_their_values() -
         ("ZOOSCOPE_PREVIEW_BYTES", "1e9"),
         ("ZOOSCOPE_TLS_CERTIFICATE", "bridge.pem"),
         ("ZOOSCOPE_SASL_MECHANISM", "PLAIN"),
-        ("ZOOSCOPE_DIGEST_ENV", "a:b"),
     ],
 )
 def test_error_for_invalid_variable_includes_its_name_but_not_its_value(variable: str, value: str) -> None:
@@ -247,6 +246,11 @@ def test_error_for_invalid_variable_includes_its_name_but_not_its_value(variable
         from_variables({variable: value}, "a", "/")
     assert variable.rpartition("_")[0] in str(raised.value)
     assert value not in str(raised.value)
+
+
+def test_error_about_a_secret_names_the_variable_that_holds_it() -> None:
+    with pytest.raises(ConfigError, match=r"^ZOOSCOPE_SASL_PASSWORD: "):
+        from_variables({"ZOOSCOPE_SASL_MECHANISM": "GSSAPI", "ZOOSCOPE_SASL_PASSWORD": "c"}, "a", "/")
 
 
 RULES = """
