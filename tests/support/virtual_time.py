@@ -19,12 +19,16 @@ import pytest
 
 # The real time that data sent over the loopback interface gets to arrive, before the loop counts as idle.
 DELIVERY_SECONDS = 0.001
+# Short timers share that wait until the clock has jumped this far. Otherwise, polling for a condition every millisecond
+# would make the clock as slow as a real one. This must stay far below any timeout.
+MAX_UNCHECKED_SECONDS = 0.02
 
 
 class VirtualTime:
     def __init__(self) -> None:
         self._offset_seconds = time.monotonic() - time.process_time()
         self._executor_calls: set[asyncio.Future[Any]] = set()
+        self._unchecked_seconds = 0.0
 
     def monotonic(self) -> float:
         return time.process_time() + self._offset_seconds
@@ -44,7 +48,11 @@ class VirtualTime:
             if self._executor_calls:
                 # Time stands still for the call, unless it takes so long that it is probably meant to block.
                 events = real_select(selector, max(timeout, 1.0))
+            elif self._unchecked_seconds + timeout < MAX_UNCHECKED_SECONDS:
+                self._unchecked_seconds += timeout
+                events = real_select(selector, 0)
             else:
+                self._unchecked_seconds = 0.0
                 events = real_select(selector, DELIVERY_SECONDS)
             if not events:
                 self.advance(timeout)
