@@ -330,9 +330,11 @@ def format_until(database: duckdb.DuckDBPyConnection, time_ms: int) -> str:
 def select_parents_under(parents: str, roots: str) -> str:
     """Return a query for the paths from the query ``parents`` that are at or under a path from the query ``roots``."""
     # The descendants of a path sort between "path/" and "path0". A join by prefix would take quadratic time.
+    # Sorting 30,000 roots with long names exceeds the memory limit, so skip those that are too long to be an ancestor.
     return f"""SELECT parent FROM ({parents}) AS parents(parent) ASOF JOIN (
         SELECT range_start: rtrim(root, '/') || '/', range_end: max(rtrim(root, '/') || '0') OVER (ORDER BY range_start)
         FROM ({roots}) AS roots(root)
+        WHERE strlen(root) <= (SELECT max(strlen(parent)) FROM ({parents}) AS parents(parent))
     ) ON parent || '/' >= range_start WHERE parent || '/' < range_end"""
 
 
