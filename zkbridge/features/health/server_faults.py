@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
 from functools import partial
 
 from zkbridge.features.health.check import Check, CheckResult
@@ -82,27 +83,142 @@ THROTTLED_REQUESTS = Check(
     recovery_ms=RECOVERY_MS,
 )
 
-CHECKS = (SLOW_FSYNC, JVM_PAUSES, DIGEST_MISMATCHES, UNRECOVERABLE_ERRORS, REJECTED_CONNECTIONS, THROTTLED_REQUESTS)
-
-# The checks that measure the longest duration. The others count occurrences.
-_DURATION_CHECKS = (SLOW_FSYNC, JVM_PAUSES)
-
-_METRICS = {
-    SLOW_FSYNC: "fsynctime",
-    JVM_PAUSES: "jvm_pause_time_ms",
-    DIGEST_MISMATCHES: "digest_mismatches_count",
-    UNRECOVERABLE_ERRORS: "unrecoverable_error_count",
-    REJECTED_CONNECTIONS: "connection_rejected",
-    THROTTLED_REQUESTS: "throttled_ops",
-}
-
 _NOT_REPORTED = "The metric is not reported."
-_HINTS = {
-    SLOW_FSYNC: "No fsync was recorded: there were no writes, or `forceSync=no` is set.",
-    JVM_PAUSES: "Set `jvm.pause.monitor=true` in zoo.cfg.",
-}
 _NO_MAXIMUM = "The metrics provider reports no maximum, so this check needs a minute of observation."
 _MIN_OBSERVATION_MS = 60_000
+
+
+@dataclass(frozen=True, eq=False)
+class _CountedFault:
+    """A check whose amount is a number of occurrences."""
+
+    check: Check
+    metric: str
+    # Completes a sentence that begins with "Server 1".
+    describe: Callable[[int], str]
+    # Returns None if the server does not report the counter.
+    get_count: Callable[[FaultCounters], int | None]
+    # Whether the damage lasts, so that it does not matter when it happened or whether Zooscope saw it happen.
+    is_permanent: bool = False
+    is_harmless_on_followers: bool = False
+    # Whether the counter includes Zooscope's own rejected probes.
+    includes_probes: bool = False
+
+    def get_total(self, report: ServerMetricsReport) -> int | None:
+        """Return the count since the server started, or None if it is unknown."""
+        count = self.get_count(report.faults)
+        return count - report.rejected_probes if count is not None and self.includes_probes else count
+
+
+@dataclass(frozen=True, eq=False)
+class _TimedFault:
+    """A check whose amount is the longest duration in ms."""
+
+    check: Check
+    metric: str
+    # Completes a sentence that begins with "Server 1".
+    describe: Callable[[float], str]
+    get_summary: Callable[[FaultCounters], MetricSummary | None]
+    get_longest_ms: Callable[[FaultCounters], float | None]
+    # Returns the duration between two polls, or 0 if it is no fault.
+    measure: Callable[[FaultCounters, FaultCounters], float]
+    threshold_ms: float
+    # Explains a metric that is reported, but has no samples.
+    hint: str
+
+    def get_count(self, faults: FaultCounters) -> int | None:
+        """Return the number of samples, or None if the server takes none."""
+        summary = self.get_summary(faults)
+        return summary.count if summary is not None and summary.count else None
+
+    def get_total(self, report: ServerMetricsReport) -> float | None:
+        """Return the longest duration since the server started, or None if it is unknown."""
+        return self.get_longest_ms(report.faults)
+
+
+_Fault = _CountedFault | _TimedFault
+
+
+def _subtract(after: MetricSummary | None, before: MetricSummary | None) -> MetricSummary:
+    after = after or MetricSummary(0, 0)
+    before = before or MetricSummary(0, 0)
+    return MetricSummary(after.count - before.count, after.total_ms - before.total_ms)
+
+
+def _get_new_maximum(after: float | None, before: float | None) -> float:
+    return after if after is not None and after > (before or 0) else 0
+
+
+def _measure_slow_fsync(before: FaultCounters, after: FaultCounters) -> float:
+    """Return a lower bound for the longest fsync between two polls, or 0 if the disk was not slow."""
+    fsyncs = _subtract(after.fsyncs, before.fsyncs)
+    average_ms = fsyncs.total_ms / fsyncs.count if fsyncs.count else 0
+    longest_ms = max(average_ms, _get_new_maximum(after.longest_fsync_ms, before.longest_fsync_ms))
+    is_average_slow = fsyncs.count >= MIN_FSYNCS_FOR_AVERAGE and average_ms >= SLOW_AVERAGE_FSYNC_MS
+    return longest_ms if is_average_slow or longest_ms >= SLOW_FSYNC_MS else 0
+
+
+def _measure_long_pause(before: FaultCounters, after: FaultCounters) -> float:
+    """Return how long the server paused between two polls, or 0 if it paused for less than `LONG_PAUSE_MS`."""
+    sleeps = _subtract(after.pauses, before.pauses)
+    paused_ms = max(
+        sleeps.total_ms - sleeps.count * SLEEP_JITTER_MS,
+        _get_new_maximum(after.longest_pause_ms, before.longest_pause_ms),
+    )
+    return paused_ms if paused_ms >= LONG_PAUSE_MS else 0
+
+
+# To add a check, declare its `Check` above, and add a row here.
+_FAULTS: tuple[_Fault, ...] = (
+    _TimedFault(
+        SLOW_FSYNC,
+        "fsynctime",
+        describe=lambda ms: f"took {format_duration(ms)} to sync its transaction log",
+        get_summary=lambda faults: faults.fsyncs,
+        get_longest_ms=lambda faults: faults.longest_fsync_ms,
+        measure=_measure_slow_fsync,
+        threshold_ms=SLOW_FSYNC_MS,
+        hint="No fsync was recorded: there were no writes, or `forceSync=no` is set.",
+    ),
+    _TimedFault(
+        JVM_PAUSES,
+        "jvm_pause_time_ms",
+        describe=lambda ms: f"paused for {format_duration(ms)}",
+        get_summary=lambda faults: faults.pauses,
+        get_longest_ms=lambda faults: faults.longest_pause_ms,
+        measure=_measure_long_pause,
+        threshold_ms=LONG_PAUSE_MS,
+        hint="Set `jvm.pause.monitor=true` in zoo.cfg.",
+    ),
+    _CountedFault(
+        DIGEST_MISMATCHES,
+        "digest_mismatches_count",
+        describe=lambda count: f"reported {format_count(count, 'digest mismatch', 'digest mismatches')}",
+        get_count=lambda faults: faults.digest_mismatches,
+        is_permanent=True,
+    ),
+    _CountedFault(
+        UNRECOVERABLE_ERRORS,
+        "unrecoverable_error_count",
+        describe=lambda count: f"had {format_count(count, 'unrecoverable error')}",
+        get_count=lambda faults: faults.unrecoverable_errors,
+        # The threads of a follower often fail on the closed socket when it loses its leader.
+        is_harmless_on_followers=True,
+    ),
+    _CountedFault(
+        REJECTED_CONNECTIONS,
+        "connection_rejected",
+        describe=lambda count: f"rejected {format_count(count, 'connection')}",
+        get_count=lambda faults: faults.rejected_connections,
+        includes_probes=True,
+    ),
+    _CountedFault(
+        THROTTLED_REQUESTS,
+        "throttled_ops",
+        describe=lambda count: f"rejected {format_count(count, 'request')} because of overload",
+        get_count=lambda faults: faults.throttled_requests,
+    ),
+)
 
 
 class _ServerFaults:
@@ -110,39 +226,38 @@ class _ServerFaults:
 
     Attributes:
         recent: The time of each poll in the last `WINDOW_MS`, and what happened since the poll before it. That is a
-            duration in ms for `_DURATION_CHECKS`, and a count for the others.
+            duration in ms for a `_TimedFault`, and a count for a `_CountedFault`.
     """
 
     def __init__(self, first: ServerMetricsReport) -> None:
         self.first = first
         self.last = first
         self.has_reset = False
-        self.recent: deque[tuple[Ms, dict[Check, float]]] = deque()
+        self.recent: deque[tuple[Ms, dict[_Fault, float]]] = deque()
         self._uncounted_probes = 0
 
     def add(self, report: ServerMetricsReport) -> None:
         before = self.last.faults
-        after = report.faults
         if _has_reset(self.last, report):
             before = FaultCounters()
             self.has_reset = True
-        amounts = {
-            SLOW_FSYNC: _measure_slow_fsync(before, after),
-            JVM_PAUSES: _measure_long_pause(before, after),
-            UNRECOVERABLE_ERRORS: (after.unrecoverable_errors or 0) - (before.unrecoverable_errors or 0),
-            THROTTLED_REQUESTS: (after.throttled_requests or 0) - (before.throttled_requests or 0),
-            REJECTED_CONNECTIONS: self._exclude_probes(
-                (after.rejected_connections or 0) - (before.rejected_connections or 0),
-                report.rejected_probes - self.last.rejected_probes,
-            ),
-        }
-        if self.last.session_counters is not None and not self.last.session_counters.is_leader:
-            # The threads of a follower often fail on the closed socket when it loses its leader, which is harmless.
-            amounts[UNRECOVERABLE_ERRORS] = 0
+        amounts = {fault: self._measure(fault, before, report) for fault in _FAULTS}
         self.last = report
         self.recent.append((report.at, amounts))
         while report.at - self.recent[0][0] > WINDOW_MS:
             self.recent.popleft()
+
+    def _measure(self, fault: _Fault, before: FaultCounters, report: ServerMetricsReport) -> float:
+        """Return the amount of a fault between the last report and this one."""
+        if isinstance(fault, _TimedFault):
+            return fault.measure(before, report.faults)
+        was_follower = self.last.session_counters is not None and not self.last.session_counters.is_leader
+        if fault.is_harmless_on_followers and was_follower:
+            return 0
+        count = (fault.get_count(report.faults) or 0) - (fault.get_count(before) or 0)
+        if fault.includes_probes:
+            return self._exclude_probes(count, report.rejected_probes - self.last.rejected_probes)
+        return count
 
     def _exclude_probes(self, rejected: int, probes: int) -> int:
         """Return the number of rejected connections that were not Zooscope's own probes.
@@ -173,89 +288,56 @@ class ServerFaultsMonitor:
 
     def evaluate(self, now_ms: Ms) -> Iterator[CheckResult]:
         if (fingerprint := self._reports.get_fingerprint(now_ms)) != self._fingerprint:
-            self._results = [self._evaluate_check(check, now_ms) for check in CHECKS]
+            self._results = [self._evaluate_check(fault, now_ms) for fault in _FAULTS]
             self._fingerprint = fingerprint
         return iter(self._results)
 
-    def _evaluate_check(self, check: Check, now_ms: Ms) -> CheckResult:
-        problems = [problem for faults in self._servers.values() if (problem := _build_problem(check, faults))]
-        result = self._reports.build_result(check, problems, partial(_explain_missing_counter, check), now_ms)
+    def _evaluate_check(self, fault: _Fault, now_ms: Ms) -> CheckResult:
+        problems = [problem for server in self._servers.values() if (problem := _build_problem(fault, server))]
+        result = self._reports.build_result(fault.check, problems, partial(_explain_missing_counter, fault), now_ms)
         too_early = [
             server_id
-            for server_id, faults in self._servers.items()
-            if faults.last.at - faults.first.at < _MIN_OBSERVATION_MS and _get_total(check, faults.last) is None
+            for server_id, server in self._servers.items()
+            if server.last.at - server.first.at < _MIN_OBSERVATION_MS and fault.get_total(server.last) is None
         ]
         return skip_servers(result, too_early, _NO_MAXIMUM)
 
 
-def _explain_missing_counter(check: Check, report: ServerMetricsReport) -> str:
-    if _get_count(check, report.faults) is not None:
-        return explain_missing_mntr(report)
-    summary = {SLOW_FSYNC: report.faults.fsyncs, JVM_PAUSES: report.faults.pauses}.get(check)
-    return explain_missing_mntr(report) or (_NOT_REPORTED if summary is None else _HINTS[check])
+def _explain_missing_counter(fault: _Fault, report: ServerMetricsReport) -> str:
+    reason = explain_missing_mntr(report)
+    if reason or fault.get_count(report.faults) is not None:
+        return reason
+    if isinstance(fault, _TimedFault) and fault.get_summary(report.faults) is not None:
+        return fault.hint
+    return _NOT_REPORTED
 
 
-def _build_problem(check: Check, faults: _ServerFaults) -> Problem | None:
-    server_id = faults.last.server
-    is_duration = check in _DURATION_CHECKS
+def _build_problem(fault: _Fault, server: _ServerFaults) -> Problem | None:
+    is_timed = isinstance(fault, _TimedFault)
     severity: Severity
-    if check is DIGEST_MISMATCHES:
-        # The damage is permanent, so it does not matter when it happened or whether Zooscope saw it happen.
-        amount: float = faults.last.faults.digest_mismatches or 0
+    if isinstance(fault, _CountedFault) and fault.is_permanent:
+        amount: float = fault.get_total(server.last) or 0
         severity, period = "critical", " since it started"
-    elif amounts := [by_check[check] for _, by_check in faults.recent if by_check[check] > 0]:
-        amount = max(amounts) if is_duration else sum(amounts)
-        severity, period = "warning", "" if is_duration else " within a minute"
+    elif amounts := [by_fault[fault] for _, by_fault in server.recent if by_fault[fault] > 0]:
+        amount = max(amounts) if is_timed else sum(amounts)
+        severity, period = "warning", "" if is_timed else " within a minute"
     else:
         # Faults from before Zooscope started may be months old. Mention them only until it has its own observations.
-        is_observed = faults.has_reset or faults.last.at - faults.first.at >= RECOVERY_MS
-        total = 0 if is_observed else _get_total(check, faults.first) or 0
-        amount = total if total >= {SLOW_FSYNC: SLOW_FSYNC_MS, JVM_PAUSES: LONG_PAUSE_MS}.get(check, 1) else 0
+        is_observed = server.has_reset or server.last.at - server.first.at >= RECOVERY_MS
+        total = 0 if is_observed else fault.get_total(server.first) or 0
+        threshold = fault.threshold_ms if isinstance(fault, _TimedFault) else 1
+        amount = total if total >= threshold else 0
         severity, period = "advice", " at some time since it started"
     if not amount:
         return None
-    return check.build_problem(
+    description = fault.describe(amount) if isinstance(fault, _TimedFault) else fault.describe(int(amount))
+    return fault.check.build_problem(
         severity,
-        server_id,
-        f"{_describe(check, server_id, amount)}{period}.",
-        evidence=f"The server's `{_METRICS[check]}` metric.",
-        measurement=Measurement(round(amount), "ms" if is_duration else "count"),
+        server.last.server,
+        f"Server {server.last.server} {description}{period}.",
+        evidence=f"The server's `{fault.metric}` metric.",
+        measurement=Measurement(round(amount), "ms" if is_timed else "count"),
     )
-
-
-def _describe(check: Check, server_id: str, amount: float) -> str:
-    if check is SLOW_FSYNC:
-        return f"Server {server_id} took {format_duration(amount)} to sync its transaction log"
-    if check is JVM_PAUSES:
-        return f"Server {server_id} paused for {format_duration(amount)}"
-    if check is DIGEST_MISMATCHES:
-        return f"Server {server_id} reported {format_count(int(amount), 'digest mismatch', 'digest mismatches')}"
-    if check is UNRECOVERABLE_ERRORS:
-        return f"Server {server_id} had {format_count(int(amount), 'unrecoverable error')}"
-    if check is THROTTLED_REQUESTS:
-        return f"Server {server_id} rejected {format_count(int(amount), 'request')} because of overload"
-    return f"Server {server_id} rejected {format_count(int(amount), 'connection')}"
-
-
-def _get_count(check: Check, faults: FaultCounters) -> int | None:
-    """Return the counter that a check depends on, or None if the server does not measure it."""
-    if check in _DURATION_CHECKS:
-        summary = faults.fsyncs if check is SLOW_FSYNC else faults.pauses
-        return summary.count if summary is not None and summary.count else None
-    if check is DIGEST_MISMATCHES:
-        return faults.digest_mismatches
-    if check is THROTTLED_REQUESTS:
-        return faults.throttled_requests
-    return faults.unrecoverable_errors if check is UNRECOVERABLE_ERRORS else faults.rejected_connections
-
-
-def _get_total(check: Check, report: ServerMetricsReport) -> float | None:
-    """Return the longest duration or the total count since the server started, or None if it is unknown."""
-    faults = report.faults
-    if check in _DURATION_CHECKS:
-        return faults.longest_fsync_ms if check is SLOW_FSYNC else faults.longest_pause_ms
-    count = _get_count(check, faults)
-    return count - report.rejected_probes if count is not None and check is REJECTED_CONNECTIONS else count
 
 
 def _has_reset(before: ServerMetricsReport, after: ServerMetricsReport) -> bool:
@@ -265,33 +347,4 @@ def _has_reset(before: ServerMetricsReport, after: ServerMetricsReport) -> bool:
     """
     if before.requests and after.requests and after.requests.count < before.requests.count:
         return True
-    return any((_get_count(check, after.faults) or 0) < (_get_count(check, before.faults) or 0) for check in CHECKS)
-
-
-def _subtract(after: MetricSummary | None, before: MetricSummary | None) -> MetricSummary:
-    after = after or MetricSummary(0, 0)
-    before = before or MetricSummary(0, 0)
-    return MetricSummary(after.count - before.count, after.total_ms - before.total_ms)
-
-
-def _get_new_maximum(after: float | None, before: float | None) -> float:
-    return after if after is not None and after > (before or 0) else 0
-
-
-def _measure_slow_fsync(before: FaultCounters, after: FaultCounters) -> float:
-    """Return a lower bound for the longest fsync between two polls, or 0 if the disk was not slow."""
-    fsyncs = _subtract(after.fsyncs, before.fsyncs)
-    average_ms = fsyncs.total_ms / fsyncs.count if fsyncs.count else 0
-    longest_ms = max(average_ms, _get_new_maximum(after.longest_fsync_ms, before.longest_fsync_ms))
-    is_average_slow = fsyncs.count >= MIN_FSYNCS_FOR_AVERAGE and average_ms >= SLOW_AVERAGE_FSYNC_MS
-    return longest_ms if is_average_slow or longest_ms >= SLOW_FSYNC_MS else 0
-
-
-def _measure_long_pause(before: FaultCounters, after: FaultCounters) -> float:
-    """Return how long the server paused between two polls, or 0 if it paused for less than `LONG_PAUSE_MS`."""
-    sleeps = _subtract(after.pauses, before.pauses)
-    paused_ms = max(
-        sleeps.total_ms - sleeps.count * SLEEP_JITTER_MS,
-        _get_new_maximum(after.longest_pause_ms, before.longest_pause_ms),
-    )
-    return paused_ms if paused_ms >= LONG_PAUSE_MS else 0
+    return any((fault.get_count(after.faults) or 0) < (fault.get_count(before.faults) or 0) for fault in _FAULTS)
