@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
+from typing import NamedTuple
 
 import msgspec
 
@@ -69,6 +70,20 @@ _FAILED_MESSAGE = "Analyzing this application failed. See the bridge's log."
 _ELECTION_REMEDY = "Check that a candidate is running, and read its log to see why it does not take over."
 _EXCESS_REMEDY = "Open the application's page, or solve the listed problems to see the next ones."
 _STOPPED_REMEDY = "Start the application's processes. If they run, read in their logs why they are not registered."
+
+
+class _Roster(NamedTuple):
+    """The members of a group, and their roles."""
+
+    # Unlike `Group.members`, this list is not cut.
+    members: list[Member]
+    leader: Member | None
+    successors: list[Member]
+    # The names of the expected members that are missing.
+    absent: Set[str]
+    # False if members may be hidden or unreadable.
+    has_all_members: bool
+    is_contested: bool
 
 
 class GroupBuilder:
@@ -174,15 +189,44 @@ class GroupBuilder:
             total: The number of matching znodes, including unlisted ones.
             is_new: Whether there was no group at ``path`` until now.
         """
-        now = context.now_ms
         status = status._replace(role=status.role or declaration.role)
+        status, roster = self._find_members(path, declaration, status, context)
+        group = _create_group(path, declaration, status, roster, total)
+        self._record_status(path, declaration, status, roster, context.now_ms)
+
+        incomplete_reason = self._explain_incomplete(path, declaration, context)
+        skip_reason = incomplete_reason or (
+            _HIDDEN_MESSAGE if self._has_hidden_znodes(path, declaration, context) else ""
+        )
+        if status.is_secured and incomplete_reason == _DENIED_MESSAGE:
+            incomplete_reason = ""  # Otherwise, its problems could never be resolved.
+        group = msgspec.structs.replace(group, incomplete=bool(incomplete_reason))
+
+        conditions = self._find_conditions(group, declaration, status, context, roster, is_new=is_new)
+        upcoming = [problem for problem in conditions if problem.after_ms > context.now_ms]
+        due = [problem for problem in conditions if problem.after_ms <= context.now_ms]
+        self._remember(path, context, upcoming, is_waiting_for_data=incomplete_reason == _PENDING_MESSAGE)
+        unchecked_keys = {*map(_bound_key, status.unchecked_keys)}
+        group = msgspec.structs.replace(group, problems=self._list_problems(path, due, unchecked_keys))
+
+        transitions = [*dict.fromkeys(problem.transition for problem in upcoming if problem.transition)]
+        summary = _summarize(group, declaration, status, roster, has_remarks=bool(conditions or skip_reason))
+        group = _add_text(group, roster.leader, summary, skip_reason or status.message, *transitions)
+        is_partial = bool(skip_reason or unchecked_keys)
+        is_empty = _is_empty(group, status, roster.members)
+        state = _get_state(group, is_partial=is_partial, is_changing=bool(transitions), is_empty=is_empty)
+        return msgspec.structs.replace(group, state=state)
+
+    def _find_members(
+        self, path: str, declaration: Declaration, status: ApplicationStatus, context: ReadContext
+    ) -> tuple[ApplicationStatus, _Roster]:
+        """Return the status without the claims that the members do not support, and the members."""
         members = [
             make_member(view, name or self._host_names.get(view, declaration), declaration, status)
             for view, name in status.members
         ]
-        is_counting = path in self._tallies.unfinished
         has_all_members = self._check_access(path, declaration, members, context) or status.is_secured
-        if is_counting or (status.needs_all_members and not has_all_members):
+        if path in self._tallies.unfinished or (status.needs_all_members and not has_all_members):
             status = status._replace(message="", problems=(), expected_members=())
         absent = {*map(remove_credentials, status.expected_members)} - {member.label for member in members}
         if declaration.is_nested:  # A session can own several znodes in the application.
@@ -200,33 +244,44 @@ class GroupBuilder:
             message = f"There is no {status.role or 'leader'}. {CONTESTED_REASON}"
             status = status._replace(leader=None, leader_since=None, no_leader_message=message)
         successors = _find_successors(declaration, status, leader, members)
-        group = _create_group(
-            path, declaration, status, members=members, total=total, leader=leader, successors=successors, absent=absent
-        )
+        return status, _Roster(members, leader, successors, absent, has_all_members, is_contested)
+
+    def _record_status(
+        self, path: str, declaration: Declaration, status: ApplicationStatus, roster: _Roster, now: Ms
+    ) -> None:
+        """Store the parts of the status that the history and the health checks need, and that a `Group` lacks."""
         must_exist = declaration.must_exist and not status.may_vanish
-        self._known.expect(path, declaration.title, now, must_exist=must_exist, has_members=bool(members))
-        if status.shard_leaders and has_all_members:
+        self._known.expect(path, declaration.title, now, must_exist=must_exist, has_members=bool(roster.members))
+        if status.shard_leaders and roster.has_all_members:
             self._shard_leaders[path] = status.shard_leaders
         if status.interfaces is None:
             self.interfaces.pop(path, None)
-        elif not is_counting:
+        elif path not in self._tallies.unfinished:
             self.interfaces[path] = status.interfaces
-        incomplete_reason = self._explain_incomplete(path, declaration, context)
-        skip_reason = incomplete_reason or (
-            _HIDDEN_MESSAGE if self._has_hidden_znodes(path, declaration, context) else ""
-        )
-        if status.is_secured and incomplete_reason == _DENIED_MESSAGE:
-            incomplete_reason = ""  # Otherwise, its problems could never be resolved.
-        self._required_znodes.record(path, "", context, now, is_complete=not incomplete_reason)
-        absences = self._required_znodes.check(path, context.containers) if members and not is_counting else ()
-        conditions = [*status.problems, *absences]
-        if members:
+
+    def _find_conditions(
+        self,
+        group: Group,
+        declaration: Declaration,
+        status: ApplicationStatus,
+        context: ReadContext,
+        roster: _Roster,
+        *,
+        is_new: bool,
+    ) -> list[ApplicationProblem]:
+        """Return the problems, including those whose ``after_ms`` has not come yet."""
+        path, now = group.path, context.now_ms
+        conditions = [*status.problems]
+        self._required_znodes.record(path, "", context, now, is_complete=not group.incomplete)
+        if roster.members:
+            if path not in self._tallies.unfinished:
+                conditions += self._required_znodes.check(path, context.containers)
             context.suspects |= self._required_znodes.list_recently_missed(path, now)
         deadlines = self._deadlines.setdefault(path, Deadlines())
-        if is_contested:
+        if roster.is_contested:
             self._electing_since.pop(path, None)
             conditions.insert(0, _describe_vacancy(status, CONTESTED_REMEDY))
-        elif has_all_members and not status.has_external_members:
+        elif roster.has_all_members and not status.has_external_members:
             due_ms = self._track_election(group, declaration, now, is_new=is_new)
             phase = "election" if path in self._electing_since else "stopped"
             # During a handover or a start, the application may lack a leader until `leader_due_ms`, which can be later
@@ -237,36 +292,9 @@ class GroupBuilder:
             conditions[:0] = _check_presence(declaration, status, group, phase, due_ms)
         else:
             self._electing_since.pop(path, None)
-        if not (members or status.has_workload or self._known.had_members(path)):
+        if not (roster.members or status.has_workload or self._known.had_members(path)):
             conditions = [msgspec.structs.replace(condition, severity="warning") for condition in conditions]
-        conditions = deadlines.apply(conditions, now)
-        upcoming = [problem for problem in conditions if problem.after_ms > now]
-        self._remember(path, context, upcoming, is_waiting_for_data=incomplete_reason == _PENDING_MESSAGE)
-        unchecked_keys = {*map(_bound_key, status.unchecked_keys)}
-        problems = self._list_problems(path, [item for item in conditions if item.after_ms <= now], unchecked_keys)
-        transitions = dict.fromkeys(problem.transition for problem in upcoming if problem.transition)
-        summary = ""
-        if leader is not None:
-            summary = _describe_leader(declaration, status.role, successors)
-        elif not (members or conditions or skip_reason or status.message):
-            summary = "There are no members."
-        elif members and declaration.kind != "election" and not status.message and has_all_members:
-            summary = format_count(group.member_count, "member") + "."
-        subject = capitalize_name(leader.display_name) if leader is not None else ""
-        description = _join_sentences(summary, skip_reason or status.message, *transitions)
-        group = msgspec.structs.replace(
-            group,
-            problems=problems,
-            message=_join_sentences(subject, description, *(problem.message for problem in problems)),
-            message_subject=subject,
-            description=description,
-            incomplete=bool(incomplete_reason),
-        )
-        is_empty = not (members or group.kind == "lock" or (status.may_be_empty and status.message))
-        is_empty |= group.is_service and all(member.note for member in members)
-        is_partial = bool(skip_reason or unchecked_keys)
-        state = _get_state(group, is_partial=is_partial, is_changing=bool(transitions), is_empty=is_empty)
-        return msgspec.structs.replace(group, state=state)
+        return deadlines.apply(conditions, now)
 
     def _list_problems(
         self, path: str, problems: list[ApplicationProblem], unchecked_keys: set[str]
@@ -421,18 +449,9 @@ def mark_deferred(group: Group) -> Group:
     )
 
 
-def _create_group(
-    path: str,
-    declaration: Declaration,
-    status: ApplicationStatus,
-    *,
-    members: list[Member],
-    total: int,
-    leader: Member | None,
-    successors: list[Member],
-    absent: Set[str],
-) -> Group:
+def _create_group(path: str, declaration: Declaration, status: ApplicationStatus, roster: _Roster, total: int) -> Group:
     """Return a group that has no state, message or problems yet."""
+    members, leader, successors = roster.members, roster.leader, roster.successors
     reason = "Recognized by its znode names."
     if declaration.is_ordered:
         reason += f" The lowest sequence number {'holds the lock' if declaration.kind == 'lock' else 'leads'}."
@@ -458,7 +477,7 @@ def _create_group(
         successor=successors[0].path if len(successors) == 1 else "",
         no_failover_reason=sanitize_name(status.no_failover, _MAX_SENTENCE_CHARS),
         stable_names=declaration.stable_names and not status.has_external_members,
-        missing_members=[MissingMember(sanitize_name(name)) for name in sorted(absent)[:MAX_MEMBERS]],
+        missing_members=[MissingMember(sanitize_name(name)) for name in sorted(roster.absent)[:MAX_MEMBERS]],
         is_service=declaration in SERVICES,
         has_tables=bool(declaration.tables),
         has_member_table=any(table.lists_members for table in declaration.tables),
@@ -559,6 +578,13 @@ def _bound_problem(problem: ApplicationProblem) -> ApplicationProblem:
     )
 
 
+def _is_empty(group: Group, status: ApplicationStatus, members: list[Member]) -> bool:
+    """Return whether the znodes show nothing that is running, so that the state is unknown."""
+    if group.is_service and all(member.note for member in members):
+        return True
+    return not (members or group.kind == "lock" or (status.may_be_empty and status.message))
+
+
 def _get_state(group: Group, *, is_partial: bool, is_changing: bool, is_empty: bool) -> ApplicationState:
     if group.problems:
         return group.problems[0].severity
@@ -576,6 +602,29 @@ def replace_problems(group: Group, problems: Sequence[ApplicationProblem]) -> Gr
     listed = sorted(problems, key=lambda problem: problem.severity != "critical")[:_MAX_PROBLEMS]
     message = _join_sentences(group.message_subject, group.description, *(problem.message for problem in listed))
     return msgspec.structs.replace(group, problems=listed, message=message, state=listed[0].severity)
+
+
+def _summarize(
+    group: Group, declaration: Declaration, status: ApplicationStatus, roster: _Roster, *, has_remarks: bool
+) -> str:
+    """Return the first sentence of the description. ``has_remarks`` says that a condition or a caveat follows."""
+    if roster.leader is not None:
+        return _describe_leader(declaration, status.role, roster.successors)
+    if status.message:
+        return ""
+    if not roster.members:
+        return "" if has_remarks else "There are no members."
+    if declaration.kind != "election" and roster.has_all_members:
+        return format_count(group.member_count, "member") + "."
+    return ""
+
+
+def _add_text(group: Group, leader: Member | None, *sentences: str) -> Group:
+    """Return the group with its description, and a message that also names the leader and the problems."""
+    subject = capitalize_name(leader.display_name) if leader is not None else ""
+    description = _join_sentences(*sentences)
+    message = _join_sentences(subject, description, *(problem.message for problem in group.problems))
+    return msgspec.structs.replace(group, message=message, message_subject=subject, description=description)
 
 
 def _join_sentences(*sentences: str) -> str:
