@@ -17,7 +17,7 @@ repos:
         name: mypy
         entry: .venv/bin/python -m mypy
         language: system
-        files: ^(dashboard|zkbridge)/.*\.py$
+        files: ^(dashboard|zkbridge|tests)/.*\.py$
         pass_filenames: false
       - id: prettier
         name: prettier

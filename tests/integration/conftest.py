@@ -12,6 +12,7 @@ from tests.support.ensemble import RunningEnsemble
 from tests.support.nodes import Nodes
 from tests.support.receiver import Receiver
 from tests.support.stack import Stack
+from zkbridge.lab.servers import DEFAULT_HEAP_MB
 
 Factory = Callable[..., RunningEnsemble]
 
@@ -44,8 +45,8 @@ def make_ensemble(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Factory]
     """A factory for ensembles that the test may disrupt. Call it with the number of servers and zoo.cfg settings."""
     ensembles: list[RunningEnsemble] = []
 
-    def make(size: int, **settings: str) -> RunningEnsemble:
-        running = RunningEnsemble(tmp_path_factory.mktemp("ensemble"), size, **settings)
+    def make(size: int, heap_mb: int = DEFAULT_HEAP_MB, **settings: str) -> RunningEnsemble:
+        running = RunningEnsemble(tmp_path_factory.mktemp("ensemble"), size, heap_mb, **settings)
         ensembles.append(running)
         running.start()
         return running

@@ -23,7 +23,8 @@ from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.lab.credentials import generate_superuser
 from zkbridge.lab.java import find
-from zkbridge.lab.servers import DEFAULT_HEAP_MB, HOST, EnsemblePlan, plan_ensemble
+from zkbridge.lab.links import HOST
+from zkbridge.lab.servers import DEFAULT_HEAP_MB, EnsemblePlan, plan_ensemble
 from zkbridge.protocol.ensemble import PeerType
 
 # The longest that the servers grant. A test of expiry passes a shorter one.

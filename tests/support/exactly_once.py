@@ -113,5 +113,5 @@ def _check_journal(
         if number not in sent:
             violations.append(f"journal: no worker did task {number}")
         result = results.get(number)
-        if result is not None and result.entry not in (workers or sent.get(number, ())):
+        if result is not None and result.entry not in (workers or sent.get(number, [])):
             violations.append(f"journal: task {number} was done by {workers}, but its result is from {result.entry}")

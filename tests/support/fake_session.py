@@ -10,7 +10,7 @@ import msgspec
 
 from tests.support.polling import until
 from zkbridge.model.connect_string import parse_connect_string
-from zkbridge.model.observations import WatchEvent
+from zkbridge.model.observations import WatchEvent, WatchEventKind
 from zkbridge.model.visibility import with_ancestors
 from zkbridge.model.znode import STAT, Znode, name_of, pack, parent_of
 from zkbridge.zookeeper.connection import ReplyCallback
@@ -93,6 +93,7 @@ class FakeSession(Session):
     def put(self, path: str, znode: Znode | None) -> WatchEvent:
         """Create or update a znode, or delete it if ``znode`` is None. Return the watch event without delivering it."""
         self.server_zxid += 1
+        kind: WatchEventKind
         if znode is None:
             kind = "deleted"
             del self.states[path]

@@ -22,7 +22,7 @@ def explain_timeout(error: BaseException) -> None:
     """Add the lines of test code that were waiting to ``error``, if it is a timeout that does not name its wait."""
     if isinstance(error, TimeoutError) and not error.args:
         # The cause is the cancellation of the statement that was waiting.
-        tracebacks = (error.__traceback__, error.__cause__ and error.__cause__.__traceback__)
+        tracebacks = (error.__traceback__, error.__cause__.__traceback__ if error.__cause__ else None)
         frames = [frame for each in tracebacks for frame in traceback.walk_tb(each)]
         error.args = (f"waiting at {_format_test_lines(frames)}",)
     elif "pytest-timeout" in str(error):

@@ -20,4 +20,5 @@ def with_check(check: str) -> str:
 
 
 def with_java_check(check: str) -> str:
-    return JAVA_LEADER[: JAVA_LEADER.index("    /** Called after")] + check + "}\n"
+    before = JAVA_LEADER[: JAVA_LEADER.index("    /** Called after")]
+    return f"{before}{check}}}\n"

@@ -14,7 +14,7 @@ from kazoo.client import KazooClient, KazooState
 from tests.support.data_files import START_TIME_MS, encode_snapshot, encode_znode, write_data_dir
 from tests.support.ensemble import RunningEnsemble
 from tests.support.slow_link import SlowLink
-from zkbridge.lab.servers import HOST
+from zkbridge.lab.links import HOST
 from zkbridge.launcher.ports import free_ports
 
 # The servers resolve "localhost" to this address. Zooscope finds that name in /zookeeper/config, and reaches a proxy.

@@ -11,7 +11,8 @@ from pathlib import Path
 from tests.support.certificates import CertificateAuthority
 from tests.support.polling import wait_for
 from zkbridge.lab import java
-from zkbridge.lab.servers import HOST, JVM_FLAGS, MAIN_CLASS
+from zkbridge.lab.links import HOST
+from zkbridge.lab.servers import JVM_FLAGS, MAIN_CLASS
 from zkbridge.launcher.ports import free_ports
 
 # TLS needs these Netty jars. Apache's releases include them, but the classpath of Debian's zookeeper.jar does not.

@@ -17,7 +17,7 @@ from zkbridge.lab.feature import LabFeature
 from zkbridge.lab.narrative.sentence import format_plain
 from zkbridge.lab.node_names import get_node_name
 from zkbridge.lab.records import ProcessRecord
-from zkbridge.mirror.change_log import ChangeEntry, ChangeLog
+from zkbridge.mirror.change_log import ChangeEntry, ChangeKind, ChangeLog
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.observations import ClientConnection, Member, Probe, SessionStatus, format_hex
 from zkbridge.model.visibility import Revocation
@@ -104,7 +104,7 @@ class SimulatedCluster:
             data_length=len(data),
         )
         self.tree.apply({path: znode}, self.zxid)
-        kind = "data" if old else "created"
+        kind: ChangeKind = "data" if old else "created"
         entry = ChangeEntry(kind, path, at or self.now, self.zxid, version=znode.version, owner=owner)
         if notify:
             self.notify_changes([entry])

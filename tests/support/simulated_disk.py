@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from types import GenericAlias
 from typing import Any
 
 import msgspec
@@ -24,7 +25,8 @@ class Disk:
     def register(self, collection: Collection[Any]) -> None:
         self._collections.append(collection)
         if content := self.saved.get(collection.name):
-            collection.restore(msgspec.json.decode(content, type=dict[str, collection.value_type]), self._now_ms)
+            values_type = GenericAlias(dict, (str, collection.value_type))
+            collection.restore(msgspec.json.decode(content, type=values_type), self._now_ms)
 
     def save_soon(self) -> None:
         self.is_save_due = True

@@ -56,7 +56,7 @@ class Student:
     def watch(self, name: str, callback: WatchCallback) -> bool:
         return self.client.exists(f"{self.path}/{name}", callback) is not None
 
-    def in_thread(self, target: Callable[[], None]) -> WatchCallback:
+    def in_thread(self, target: Callable[[], object]) -> WatchCallback:
         """Return a watch callback that runs ``target`` on a new thread, to avoid blocking kazoo's event thread."""
         return lambda event: threading.Thread(target=target, daemon=True).start()
 

@@ -20,7 +20,8 @@ class TracingApi:
         self.address = str(self.fetch()["address"])
 
     def fetch(self) -> dict[str, Any]:
-        return self.user.get("/api/tracing")
+        tracing: dict[str, Any] = self.user.get("/api/tracing")
+        return tracing
 
     def client(self, session: str) -> dict[str, Any]:
         client: dict[str, Any] = self.fetch()["clients"].get(session, {"verdict": "", "message": ""})

@@ -108,3 +108,12 @@ def make_stat(data_length: int, mzxid: int = 2, version: int = 0) -> Stat:
         data_length=data_length,
         children=0,
     )
+
+
+def create_children(zk: KazooClient, parent: str, count: int) -> None:
+    zk.ensure_path(parent)
+    for start in range(0, count, 1_000):
+        transaction = zk.transaction()
+        for number in range(start, min(start + 1_000, count)):
+            transaction.create(f"{parent}/n-{number:06}")
+        transaction.commit()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import subprocess
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 
 from tests.support.certificates import CertificateAuthority
@@ -84,7 +85,7 @@ def run_stack(stack: TwoBridges) -> Iterator[TwoBridges]:
     try:
         for name in ("first", "second"):  # Web processes prefer the bridge that started first.
             stack.launch_named_bridge(name)
-            wait_for("the bridge is listening", lambda name=name: stack.is_listening(name))
+            wait_for("the bridge is listening", partial(stack.is_listening, name))
         stack.start(bridge=False)
         yield stack
     finally:

@@ -161,7 +161,8 @@ def open_page(
     def create_page(state: StorageState | None, viewport: ViewportSize = DESKTOP_VIEWPORT, **options: Any) -> Page:
         options = {"storage_state": state, "reduced_motion": "reduce"} | options
         context_key = json.dumps(options, sort_keys=True)
-        page = Page(contexts.pop(context_key, None) or chromium.new_context(**options), demo.base_url)
+        reused = contexts.pop(context_key, None)
+        page = Page(reused or chromium.new_context(**options), demo.base_url)
         if USE_HA_DEPLOYMENT:
             page.expected_errors |= {"502", "503", "504", "WebSocket"}  # Requests to the killed process fail.
         page.tab.set_viewport_size(viewport)

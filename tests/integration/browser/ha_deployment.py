@@ -189,7 +189,7 @@ class _Processes(TwoBridges):
     def _read_bridge_cpu_seconds(self) -> float:
         bridges = [psutil.Process(self.process(name).pid) for name in BRIDGE_NAMES]
         times = [process.cpu_times() for bridge in bridges for process in (bridge, *bridge.children())]
-        return sum(entry.user + entry.system for entry in times)
+        return sum(float(entry.user + entry.system) for entry in times)
 
 
 @contextmanager

@@ -164,7 +164,7 @@ class Patroni(Cluster):
     def _run(self, member: str, statement: str) -> str:
         """Run SQL, and return the error, if any."""
         url = f"postgres://superuser@{HOST}:{self._patroni.ports[member][1]}/postgres?sslmode=disable"
-        command = [self._patroni.binaries / "psql", "--no-psqlrc", url, "--command", statement]
+        command = [str(self._patroni.binaries / "psql"), "--no-psqlrc", url, "--command", statement]
         try:
             result = subprocess.run(command, capture_output=True, text=True, timeout=WRITE_TIMEOUT_SECONDS)
         except subprocess.TimeoutExpired:

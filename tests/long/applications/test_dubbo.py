@@ -40,7 +40,7 @@ def test_outage_is_one_page_that_outlasts_its_consumer(
 
         for member in (PROVIDER, CONSUMER):
             dubbo.start(member)
-            wait_for(f"{member} runs", lambda name=str(member): "STARTED" in programs.log(name), SETTLE_SECONDS)
+            wait_for(f"{member} runs", lambda: "STARTED" in programs.log(str(member)), SETTLE_SECONDS)  # noqa: B023
         # The checks look once a second, and an instance's interface has no znode before its first consumer.
         time.sleep(10)
         dubbo.stop(PROVIDER)

@@ -7,13 +7,13 @@ from urllib.request import urlopen
 
 import pytest
 
-from tests.integration.dashboard.cli.test_commands import create_children
 from tests.long.applications.programs import Programs
 from tests.long.applications.solr import Solr, call_collections_api
 from tests.long.applications.test_solr_config import read_znodes
 from tests.support.cli import Client
 from tests.support.ensemble import RunningEnsemble
 from tests.support.polling import wait_for
+from tests.support.trees import create_children
 from tests.support.zooscope import Zooscope
 from zkbridge.launcher.ports import free_ports
 

@@ -32,7 +32,7 @@ UNUSUAL_FILES: dict[str, bytes | None] = {
 
 
 def run_solr_zk(command: str, name: str, directory: Path, hosts: str) -> None:
-    arguments = [SOLR_DIR / "bin/solr", "zk", command, "-n", name, "-d", directory, "-z", hosts]
+    arguments: list[str | Path] = [SOLR_DIR / "bin/solr", "zk", command, "-n", name, "-d", directory, "-z", hosts]
     environment = {**os.environ, "LC_ALL": "C.UTF-8", "SOLR_LOGS_DIR": str(directory.parent)}
     subprocess.run(arguments, env=environment, check=True, timeout=240)
 

@@ -61,7 +61,8 @@ class Students(Programs):
         return self.get_session(name)
 
     def get_session(self, name: str) -> str:
-        return re.findall(r"session (0x\w+)", self.log(name))[-1]
+        sessions: list[str] = re.findall(r"session (0x\w+)", self.log(name))
+        return sessions[-1]
 
     def list_leaders(self) -> list[str]:
         return [name for name in self._processes if self.is_running(name) and "leading" in self.log(name)]
@@ -180,7 +181,7 @@ def test_curator_returns_to_the_traced_port(admin: SignedInUser, students: Stude
         assert client.get_children("/zookeeper/config") == []  # As in zkCli's "ls -R /".
     for _ in range(2):
         assert admin.post(f"/api/sessions/{session}/expire")[0] == 200
-        wait_for("its new session is traced", lambda old=session: list_candidates(admin).keys() - {old})
+        wait_for("its new session is traced", lambda: list_candidates(admin).keys() - {session})  # noqa: B023
         (session,) = list_candidates(admin).keys() - {session}
 
 

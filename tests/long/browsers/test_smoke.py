@@ -117,7 +117,9 @@ def visit_pages(browser: WebDriver, demo: Demo) -> None:
 
 def test_pages_are_live_without_errors_in_firefox(demo: Demo, firefox: Firefox) -> None:
     errors: list[str] = []
-    firefox.script.add_console_message_handler(lambda entry: entry.level == "error" and errors.append(entry.text))
+    firefox.script.add_console_message_handler(
+        lambda entry: errors.append(entry.text) if entry.level == "error" else None
+    )
     firefox.script.add_javascript_error_handler(lambda entry: errors.append(entry.text))
     firefox.script.pin(REPORT_POLICY_VIOLATIONS_SCRIPT)
 

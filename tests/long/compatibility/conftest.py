@@ -18,7 +18,8 @@ from tests.support.ensemble import BOB_CREDENTIALS, RunningEnsemble
 from tests.support.polling import wait_for
 from tests.support.zooscope import Zooscope
 from zkbridge.lab import java
-from zkbridge.lab.servers import HOST
+from zkbridge.lab.links import HOST
+from zkbridge.lab.servers import DEFAULT_HEAP_MB
 
 
 class Release(NamedTuple):
@@ -65,6 +66,7 @@ class StaticEnsemble(RunningEnsemble):
     scope="module", params=list_releases(), ids=lambda release: f"{release.version}-{release.on_demand or 'mirror'}"
 )
 def release(request: pytest.FixtureRequest) -> Release:
+    assert isinstance(request.param, Release)
     return request.param
 
 
@@ -76,7 +78,7 @@ def ensemble(release: Release, tmp_path_factory: pytest.TempPathFactory) -> Iter
     ensemble_class = RunningEnsemble if release.is_at_least("3.5") else StaticEnsemble
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(java, "MIN_ZOOKEEPER_VERSION", (3, 4))  # Only the demo needs a newer one.
-        with ensemble_class(tmp_path_factory.mktemp("ensemble"), 3, **settings) as running:
+        with ensemble_class(tmp_path_factory.mktemp("ensemble"), 3, DEFAULT_HEAP_MB, **settings) as running:
             assert f"version: {release.version}" in running.four_letter_word("srvr")
             yield running
 

@@ -19,6 +19,7 @@ from tests.support.cli import Client
 from tests.support.embedded_bridge import running_bridge
 from tests.support.ensemble import BOB_ONLY_ACL, RunningEnsemble
 from tests.support.polling import wait_for
+from zkbridge.lab.servers import DEFAULT_HEAP_MB
 from zkbridge.protocol.status import NOT_RESTORABLE_NOTE
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.timeout(600)]
@@ -215,5 +216,8 @@ def test_server_starts_from_a_backup(cli: Client, ensemble: RunningEnsemble, rel
             shutil.copytree(Path(backup, "version-2"), self.home(server) / "data/version-2")
             super().launch(server)
 
-    with RestoredEnsemble(tmp_path, 1, **{"admin.enableServer": "false"}) as restored, restored.client(30) as client:
+    with (
+        RestoredEnsemble(tmp_path, 1, DEFAULT_HEAP_MB, **{"admin.enableServer": "false"}) as restored,
+        restored.client(30) as client,
+    ):
         assert read(client, "/existing/child") == b"before Zooscope"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -14,7 +15,8 @@ from tests.support.ensemble import RunningEnsemble
 from tests.support.learner_harness import LearnerHarness
 from tests.support.polling import wait_until
 from zkbridge.common.clusters import Tls
-from zkbridge.lab.servers import HOST
+from zkbridge.lab.links import HOST
+from zkbridge.lab.servers import DEFAULT_HEAP_MB
 from zkbridge.zookeeper.learner import CERTIFICATE_HINT
 from zkbridge.zookeeper.tls import TlsContext
 
@@ -22,6 +24,14 @@ CHECKS_HOST = SpecifierSet(">=3.8.6, " + ", ".join(f"!=3.9.{patch}" for patch in
 
 
 # In FIPS mode, the port speaks TLS 1.2 and rejects a certificate during the handshake. TLS 1.3 does so afterward.
+def is_streaming(harness: LearnerHarness) -> bool:
+    return harness.learner.is_streaming
+
+
+def names_certificate(harness: LearnerHarness) -> bool:
+    return any(error and error.hint.startswith(CERTIFICATE_HINT) for error in harness.errors)
+
+
 @pytest.mark.parametrize("fips_mode", ["true", "false"])
 @pytest.mark.skipif(not CHECKS_HOST.contains(find_version()), reason="older releases accept any trusted certificate")
 async def test_certificate_for_another_host_is_named_as_the_cause(
@@ -34,7 +44,7 @@ async def test_certificate_for_another_host_is_named_as_the_cause(
     keystore = tmp_path / "keystore.pem"
     keystore.write_text("".join(file.read_text() for file in authority.issue("zookeeper", HOST)))
     stores = {"ssl.quorum.keyStore.location": str(keystore), "ssl.quorum.trustStore.location": str(authority.ca)}
-    with RunningEnsemble(tmp_path / "ensemble", 1, sslQuorum="true", **stores) as ensemble:
+    with RunningEnsemble(tmp_path / "ensemble", 1, DEFAULT_HEAP_MB, sslQuorum="true", **stores) as ensemble:
         for host, is_accepted in (("elsewhere.example", False), (HOST, True)):
             files = Tls(str(authority.ca), *map(str, authority.issue("zooscope", host)))
             cli = Client(tmp_path)
@@ -46,11 +56,7 @@ async def test_certificate_for_another_host_is_named_as_the_cause(
 
             harness = LearnerHarness(ensemble, tls=TlsContext(files))
             async with harness.running():
-                await wait_until(
-                    "the learner streams" if is_accepted else "the learner names the certificate",
-                    lambda harness=harness, is_accepted=is_accepted: (
-                        harness.learner.is_streaming
-                        if is_accepted
-                        else any(error and error.hint.startswith(CERTIFICATE_HINT) for error in harness.errors)
-                    ),
-                )
+                if is_accepted:
+                    await wait_until("the learner streams", partial(is_streaming, harness))
+                else:
+                    await wait_until("the learner names the certificate", partial(names_certificate, harness))

@@ -76,7 +76,7 @@ def test_rolling_upgrade_notifies_nobody_and_records_each_write_once(
                 ensemble.wait_until_serving()
                 wait_for_stream()
                 count = len(acknowledged) + WRITES_PER_STEP
-                wait_for("the client writes again", lambda count=count: len(acknowledged) >= count)
+                wait_for("the client writes again", lambda: len(acknowledged) >= count)  # noqa: B023
         assert ensemble.four_letter_word("srvr").count(f"version: {NEW_VERSION}") == 3
 
         # A write whose reply was lost may exist too, so the servers are the source of truth.

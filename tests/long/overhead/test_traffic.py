@@ -14,7 +14,7 @@ from pathlib import Path
 from tests.long.overhead.measured_zooscope import MeasuredZooscope
 from tests.support.measured_ensemble import MeasuredEnsemble
 from tests.support.timeouts import TIMEOUT_SECONDS
-from zkbridge.lab.servers import HOST
+from zkbridge.lab.links import HOST
 from zkbridge.sockets import raise_open_file_limit
 
 # The most that Zooscope may receive in each test.

@@ -134,8 +134,8 @@ class Copies:
             self.violations.append(f"intact copy: {command} warns of a restore that did not happen")
         if reports_restore or "No log was applied" in result.output:
             recovered_zxid = int(re.findall(r"at zxid (0x\w+)", result.output)[0], 16)
-            lost = {write for write in lost if write.zxid > recovered_zxid}
-        if unreported := [write.name for write in lost if hex(write.zxid) not in listed]:
+            lost = frozenset(write for write in lost if write.acknowledged_zxid > recovered_zxid)
+        if unreported := [write.name for write in lost if hex(write.acknowledged_zxid) not in listed]:
             self.violations.append(f"reported loss: {command} silently lacks {len(unreported)}, from {min(unreported)}")
         return output, head
 
@@ -174,7 +174,7 @@ class Copies:
         for _ in range(CHOSEN_POINT_COUNT):
             copy = choose(with_logs)
             write = choose(sorted(copy.logged, key=lambda write: write.name))
-            recovered = self.recover(copy, "--zxid", hex(write.zxid))
+            recovered = self.recover(copy, "--zxid", hex(write.acknowledged_zxid))
             if recovered is not None and recovered[1] is not write:
                 self.violations.append(f"chosen point: recover {copy.path} --zxid {write.zxid:#x} wrote another state")
         for _ in range(CHECK_COUNT):

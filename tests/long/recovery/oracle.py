@@ -43,6 +43,11 @@ class Write:
     zxid: int | None = None
 
     @property
+    def acknowledged_zxid(self) -> int:
+        assert self.zxid is not None, f"{self.name} was not acknowledged"
+        return self.zxid
+
+    @property
     def history(self) -> list[Write]:
         """The acknowledged writes that lead to ``tree``, newest first."""
         writes = []
@@ -135,6 +140,7 @@ def run_tree_loader(scratch: Path) -> Iterator[LoadTree]:
             shutil.rmtree(scratch, ignore_errors=True)
             shutil.copytree(data_dir, scratch)
             print(scratch, file=process.stdin, flush=True)
+            assert process.stdout is not None
             fields = process.stdout.readline().split()
             assert fields, "DumpTree.java exited. It needs a JDK; .ci/need javac installs one."
             assert fields[0] == "loaded", f"ZooKeeper cannot load {data_dir}: {' '.join(fields)}"

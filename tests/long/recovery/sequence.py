@@ -156,7 +156,8 @@ class Sequence:
         """Follow the guide on two servers. The third was out of reach, and returns with its old data afterward."""
         options = ["--close-sessions"]
         if copy.restore_count < self._restore_count:
-            options += ["--min-epoch", self._random.choice([str, hex])(self._highest_epoch + 1_000)]
+            min_epoch = self._highest_epoch + 1_000
+            options += ["--min-epoch", self._random.choice([str(min_epoch), hex(min_epoch)])]
         self.steps.append(f"from {copy.path.name} {' '.join(options)}" + (f" and {logs.path.name}" if logs else ""))
         recovered = self._copies.recover(copy, *options, logs=logs) or self._copies.recover(
             copy, *copy.consent, *options

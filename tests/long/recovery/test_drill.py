@@ -30,6 +30,7 @@ from tests.long.recovery.sequence import SERVERS, SETTINGS, Sequence
 from tests.support.ensemble import RunningEnsemble
 from tests.unit.zkbridge.datadir.conftest import zooscope  # noqa: F401
 from tests.unit.zkbridge.datadir.support import Run
+from zkbridge.lab.servers import DEFAULT_HEAP_MB
 
 pytestmark = pytest.mark.ensemble
 
@@ -57,7 +58,7 @@ def test_following_the_guides_loses_no_acknowledged_write(
 ) -> None:
     log = WriteLog()
     copies = Copies(tmp_path / "copies", log, zooscope, load_tree, f"{seed} {number} copies")
-    with RunningEnsemble(tmp_path / "ensemble", len(SERVERS), **SETTINGS) as ensemble:
+    with RunningEnsemble(tmp_path / "ensemble", len(SERVERS), DEFAULT_HEAP_MB, **SETTINGS) as ensemble:
         sequence = Sequence(ensemble, log, copies, zooscope, f"{seed} {number}")
         try:
             sequence.run()

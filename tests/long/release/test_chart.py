@@ -75,7 +75,8 @@ def api_server(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[None
 
 
 def get(kind: str, name: str = "zooscope") -> dict[str, Any]:
-    return json.loads(run("kubectl", "get", kind, name, "--output=json"))
+    resource: dict[str, Any] = json.loads(run("kubectl", "get", kind, name, "--output=json"))
+    return resource
 
 
 def install(values: dict[str, Any]) -> None:
@@ -192,7 +193,7 @@ def test_release_starts_again_after_an_upgrade_and_takes_a_backup(tmp_path: Path
     ],
 )
 def test_invalid_values_are_rejected(setting: str, named_in_error: str) -> None:
-    command = ["helm", "template", CHART, "--set=image.repository=zooscope,clusters.prod.zookeeper=zk"]
+    command = ["helm", "template", str(CHART), "--set=image.repository=zooscope,clusters.prod.zookeeper=zk"]
     result = subprocess.run([*command, f"--set={setting}"], capture_output=True, text=True)
     assert result.returncode == 1
     assert named_in_error in result.stderr

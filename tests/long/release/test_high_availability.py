@@ -65,7 +65,8 @@ def read_commands(heading: str) -> str:
 
 def test_certificates_work_on_each_python_version(tmp_path: Path) -> None:
     subprocess.run(["sh", "-ec", read_commands("Create the certificates")], cwd=tmp_path, check=True)
-    for python in (sys.executable, *(ROOT / f".venv/bare-python-{version}/bin/python" for version in ("3.13", "3.14"))):
+    bare_pythons = [ROOT / f".venv/bare-python-{version}/bin/python" for version in ("3.13", "3.14")]
+    for python in (Path(sys.executable), *bare_pythons):
         subprocess.run([python, "-c", HANDSHAKE], cwd=tmp_path, check=True, timeout=30)
 
 

@@ -43,7 +43,7 @@ def list_files(directory: Path) -> list[Path]:
 
 
 def build_without_nodejs(source: Path, directory: Path) -> subprocess.CompletedProcess[str]:
-    command = [sys.executable, "-m", "pip", "wheel", "--no-deps", "--wheel-dir", directory, source]
+    command: list[str | Path] = [sys.executable, "-m", "pip", "wheel", "--no-deps", "--wheel-dir", directory, source]
     return subprocess.run(command, env=os.environ | {"PATH": str(directory)}, capture_output=True, text=True)
 
 

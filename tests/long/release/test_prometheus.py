@@ -149,7 +149,8 @@ def follow_documentation(stack: Stack) -> Iterator[Prometheus]:
         commands, variable, scrape_job = map(textwrap.dedent, blocks)
         commands = commands.replace("-o zooscope", "").replace("-o prometheus", f"-o {user or os.geteuid()}")
         subprocess.run(["sh", "-ec", commands], check=True)
-        stack.environment.update([variable.strip().split("=")])
+        name, value = variable.strip().split("=")
+        stack.environment[name] = value
         shutil.copy(RULES, etc / "prometheus/zooscope-rules.yaml")
         # The address is in another form, so that it is not an allowed host, like the address of a pod.
         config = yaml.safe_load(scrape_job.replace("127.0.0.1:8000", f"[::ffff:127.0.0.1]:{stack.port}"))

@@ -22,7 +22,7 @@ import signal
 import sys
 import threading
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from itertools import cycle
 from pathlib import Path
 from typing import Any
@@ -144,7 +144,7 @@ class BridgeInstrumentation:
         self._mirror.run_self_check_step = lambda: step() if self._self_check_enabled.is_set() else None  # type: ignore[method-assign]
         original_check = self._mirror.check_requested
 
-        async def check(paths: set[str]) -> bool:
+        async def check(paths: Collection[str]) -> bool:
             # The bridge rereads subscribed znodes every few seconds, which would hide the effect of dropped events.
             # Suspend these reads along with the self-check.
             return await original_check(paths) if self._self_check_enabled.is_set() else True

@@ -27,7 +27,8 @@ class InstrumentedStack(Stack):
         self._options = options
         self._socket = Path(self.environment["ZOOSCOPE_BRIDGE_SOCKET"])
 
-    def launch_bridge(self) -> subprocess.Popen[bytes]:
+    def launch_bridge(self, cluster: str = "", *options: str) -> subprocess.Popen[bytes]:
+        assert not cluster, "this bridge reads no configuration file"
         self._socket.unlink(missing_ok=True)
         return self._launch(
             "bridge",
@@ -38,6 +39,7 @@ class InstrumentedStack(Stack):
             self.environment["ZOOSCOPE_BRIDGE_SOCKET"],
             str(self.directory / "dump"),
             *self._options,
+            *options,
         )
 
     def dump(self) -> Dump:

@@ -22,6 +22,7 @@ from tests.support.ensemble import RunningEnsemble
 from tests.support.polling import wait_for
 from tests.support.proxy import Proxy, proxied
 from tests.support.timeouts import TIMEOUT_SECONDS
+from zkbridge.lab.servers import DEFAULT_HEAP_MB
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.topics import format_topic
 
@@ -299,7 +300,7 @@ class SoakRun:
 
 def create_ensemble(directory: Path, size: int) -> RunningEnsemble:
     """Create the ensemble without starting it."""
-    return RunningEnsemble(directory / "ensemble", size, **SETTINGS)
+    return RunningEnsemble(directory / "ensemble", size, DEFAULT_HEAP_MB, **SETTINGS)
 
 
 @contextlib.asynccontextmanager

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import Any
 
 from tests.long.soak import checks
@@ -70,6 +71,9 @@ async def _read_values(stack: Stack, topics: Sequence[str], violations: list[str
     values: dict[str, Any] = {}
     semaphore = asyncio.Semaphore(2)
 
+    def has_arrived(client: TopicClient, batch: Sequence[str]) -> bool:
+        return all(is_complete(client.values.get(topic)) for topic in batch)
+
     async def read_with_new_client(group: Sequence[str]) -> None:
         async with semaphore, TopicClient(stack, []) as client:
             await client.until("the client is connected", lambda: client.connected)
@@ -77,10 +81,7 @@ async def _read_values(stack: Stack, topics: Sequence[str], violations: list[str
                 batch = group[start : start + MAX_CONCURRENT_TOPICS]
                 for topic in batch:
                     await client.subscribe(topic)
-                await client.until(
-                    "all values have arrived",
-                    lambda batch=batch: all(is_complete(client.values.get(topic)) for topic in batch),
-                )
+                await client.until("all values have arrived", partial(has_arrived, client, batch))
                 for topic in batch:
                     values[topic] = client.values[topic]
                     await client.unsubscribe(topic)

@@ -20,15 +20,19 @@ import threading
 import time
 from collections.abc import Callable
 from pathlib import Path
+from typing import TypeVar
 
 import msgspec
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException, NoNodeError
+from kazoo.protocol.states import ZnodeStat
 
 from tests.long.soak.record import Summary
 from tests.long.soak.reference_tree import ensure_path
 from tests.support.committed_change import Op
 from tests.support.timeouts import TIMEOUT_SECONDS
+
+T = TypeVar("T")
 
 WRITERS = 6
 DIRECTORIES = 4
@@ -134,7 +138,7 @@ class Writer:
         mark = f"{self.root_path}/mark"
         expected_version = self.versions[mark] + 1
 
-        def send() -> list[object]:
+        def send() -> list[ZnodeStat]:
             transaction = self.client.transaction()
             for path in paths if is_create else reversed(paths):
                 if is_create:
@@ -142,7 +146,7 @@ class Writer:
                 else:
                     transaction.delete(path)
             transaction.set_data(mark, self._data())
-            results: list[object] = transaction.commit()
+            results: list[ZnodeStat] = transaction.commit()
             for result in results:
                 if isinstance(result, Exception):
                     raise result
@@ -156,8 +160,7 @@ class Writer:
         else:
             stat = results[-1]
         zxid = stat.mzxid
-        kind = "created" if is_create else "deleted"
-        ops = [Op(kind, path, zxid, zxid) for path in paths]
+        ops = [Op("created" if is_create else "deleted", path, zxid, zxid) for path in paths]
         self._commit([*ops, Op("data", mark, zxid, zxid, expected_version)])
 
     def _close_session(self) -> None:
@@ -201,10 +204,10 @@ class Writer:
             return
         self._commit([Op("deleted", path, low, self._max_zxid())])
 
-    def _try_request(self, send: Callable[[], object]) -> object:
-        """Call ``send`` and return its response. Return True for an empty response, and None for an unknown outcome."""
+    def _try_request(self, send: Callable[[], T]) -> T | None:
+        """Call ``send`` and return its response, or None for an unknown outcome."""
         try:
-            return send() or True
+            return send()
         except NoNodeError:
             if all(owner == self._session() for owner in self.ephemerals.values()):
                 raise
@@ -214,15 +217,15 @@ class Writer:
 
     # Reads
 
-    def _read_stat(self, path: str) -> object:
+    def _read_stat(self, path: str) -> ZnodeStat | None:
         return self._read_after_sync(lambda: self.client.exists(path))
 
     def _find_sequential(self, prefix: str) -> str:
         parent, _, start = prefix.rpartition("/")
-        names: list[str] = self._read_after_sync(lambda: self.client.get_children(parent))  # type: ignore[assignment]
+        names: list[str] = self._read_after_sync(lambda: self.client.get_children(parent))
         return next((f"{parent}/{name}" for name in names if name.startswith(start)), "")
 
-    def _read_after_sync(self, read: Callable[[], object]) -> object:
+    def _read_after_sync(self, read: Callable[[], T]) -> T:
         """Send a sync and call ``read``. Retry until a server responds."""
         while True:
             try:
@@ -277,7 +280,7 @@ class Writer:
 
     def _max_zxid(self) -> int:
         """Return an upper bound for the zxids of this writer's acknowledged transactions."""
-        return max(self._zxid + 1, self.client.last_zxid)
+        return max(self._zxid + 1, int(self.client.last_zxid))
 
     def _directory(self) -> str:
         return f"{self.root_path}/d{self._rng.randrange(DIRECTORIES)}"

@@ -51,7 +51,9 @@ def evict(home: Path) -> None:
     """Move everything to the archive, as a full disk budget would. Zooscope must be stopped."""
     (file,) = home.rglob(CHANGES_FILE)
     with closing(SimulatedHistory(file.parent)) as history:
-        history.evict(history.store.writer.read_end()[0])
+        end = history.store.writer.read_end()
+        assert end is not None, "the history is empty"
+        history.evict(end[0])
 
 
 def undo(cli: Client, root: str, earlier: float, *, starts_with_time: bool, overwrites: bool) -> tuple[str, list[str]]:

@@ -54,7 +54,7 @@ def ramp_up(origins: list[str], server_pids: list[int], cookies: list[str]) -> l
     processes = [psutil.Process(pid) for pid in server_pids]
 
     def get_cpu_seconds() -> float:
-        return sum(times.user + times.system for times in (process.cpu_times() for process in processes))
+        return sum(float(times.user + times.system) for times in (process.cpu_times() for process in processes))
 
     def get_memory_bytes() -> int:
         return sum(int(process.memory_info().rss) for process in processes)

@@ -89,7 +89,7 @@ async def time_first_rows(ensemble: RunningEnsemble) -> float:
     with contextlib.ExitStack() as cleanup:
         stack = create_stack(ensemble)
         cleanup.callback(stack.stop)
-        socket = Path(stack.environment["ZOOSCOPE_BRIDGE_SOCKET"])
+        socket = stack.environment["ZOOSCOPE_BRIDGE_SOCKET"]
         start = time.monotonic()
         stack.launch_bridge()
         async with asyncio.timeout(60):

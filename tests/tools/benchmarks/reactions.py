@@ -11,6 +11,7 @@ import signal
 import tempfile
 import time
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
 from tests.support.cli import Command
@@ -47,6 +48,9 @@ async def measure_reactions(demo: Command) -> list[Metric]:
             await asyncio.to_thread(reset.restore_processes)
             await client.until("the page is live", lambda: len(values) == 3 and values["status"]["state"] == "live")
 
+        def has_successor(leader: str) -> bool:
+            return values["diagram"].get("leader", "") not in ("", leader)
+
         async def measure(name: str, is_shown: Callable[[], object], timeout_seconds: float, max_ratio: float) -> None:
             assert not is_shown(), f"{name}: the reaction precedes the fault"
             started_at = time.monotonic()
@@ -60,7 +64,7 @@ async def measure_reactions(demo: Command) -> list[Metric]:
             await asyncio.gather(
                 measure(
                     f"leader {action} to successor",
-                    lambda leader=leader: values["diagram"].get("leader", "") not in ("", leader),
+                    partial(has_successor, leader),
                     NODE_TIMEOUT_SECONDS,
                     max_ratio,
                 ),

@@ -56,7 +56,7 @@ async def measure_bridge(ensemble: RunningEnsemble, directory: Path, redis_url: 
         for connection in connections:
             cleanup.callback(asyncio.create_task(connection.run()).cancel)
             # Fifty TLS handshakes at once can time out on a slow machine.
-            await wait_until("the web process is connected", lambda added=connection: added.state == "up")
+            await wait_until("the web process is connected", lambda: connection.state == "up")  # noqa: B023
         await wait_until("all web processes receive updates", lambda: all(map(is_receiving, connections)))
         # Through Redis, each newcomer's snapshots reach all the others, so the change log is empty until now.
         await asyncio.to_thread(cleanup.enter_context, write_load(ensemble))

@@ -83,7 +83,7 @@ def run_rounds() -> Rounds:
 
 
 def measure_round(stack: Stack, browser: Browser) -> list[Metric]:
-    context = browser.new_context(viewport=DESKTOP_VIEWPORT)  # type: ignore[arg-type]
+    context = browser.new_context(viewport=DESKTOP_VIEWPORT)
     try:
         plain_page = context.new_page()
         page = context.new_page()

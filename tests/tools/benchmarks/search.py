@@ -16,6 +16,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 from urllib.parse import quote
 
@@ -57,17 +58,14 @@ def build_tree() -> Tree:
     def add(path: str, names: list[str], data: Callable[[int], bytes]) -> None:
         directories[path] = {name: pack(Znode(czxid=n, data=data(n))) for n, name in enumerate(names)}
 
+    def encode_instance(service_number: int, n: int) -> bytes:
+        return b'{"host": "10.0.%d.%d", "port": %d}' % (service_number % 256, n % 256, 8_000 + n)
+
     add("/", ["services", "wide", "many"], lambda n: b"")
     services = [f"svc-{n:04}" for n in range(1_000)]
     add("/services", services, lambda n: b"")
     for number, service in enumerate(services):
-        add(
-            f"/services/{service}",
-            [f"instance-{n:010}" for n in range(748)],
-            lambda n, service_number=number: (
-                b'{"host": "10.0.%d.%d", "port": %d}' % (service_number % 256, n % 256, 8_000 + n)
-            ),
-        )
+        add(f"/services/{service}", [f"instance-{n:010}" for n in range(748)], partial(encode_instance, number))
     add("/wide", [f"item-{n:010}" for n in range(100_000)], lambda n: b"")
     add("/many", [f"m-{n:06}" for n in range(50_000)], lambda n: b"")
     for n in range(50_000):

@@ -35,7 +35,7 @@ def print_result(start: float, end: float, **fields: Any) -> None:
 
 
 def get_resident_mb() -> float:
-    return psutil.Process().memory_info().rss / 1e6
+    return int(psutil.Process().memory_info().rss) / 1e6
 
 
 class BareReader:

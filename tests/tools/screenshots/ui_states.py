@@ -9,11 +9,12 @@ from __future__ import annotations
 import sys
 import tempfile
 from pathlib import Path
+from typing import Literal
 from urllib.parse import quote
 from uuid import UUID
 
 from kazoo.client import KazooClient
-from playwright.sync_api import Browser, StorageState, sync_playwright
+from playwright.sync_api import Browser, StorageState, ViewportSize, sync_playwright
 
 from tests import ROOT
 from tests.integration.browser.conftest import CHROMIUM, CHROMIUM_ARGS, sign_in
@@ -25,12 +26,12 @@ from tests.support.stack import Stack
 from tests.support.trees import create_znodes, generate_wide_parent
 from tests.unit.zkbridge.features.applications.cases import CASES, A, Case, Layout
 
-VIEWPORTS = {
+VIEWPORTS: dict[str, ViewportSize] = {
     "wide": {"width": 1600, "height": 900},
     "laptop": {"width": 1440, "height": 900},
     "phone": {"width": 390, "height": 844},
 }
-THEMES = ("light", "dark")
+THEMES: tuple[Literal["light", "dark"], ...] = ("light", "dark")
 PAGES = ("znodes", "servers", "sessions", "health", "usage", "lab", "classroom")
 
 
@@ -71,6 +72,11 @@ class ScreenshotTabs:
     def open(self, path: str) -> None:
         for page in self.pages.values():
             page.open(path)
+
+
+def kill_follower(page: Page, number: str) -> None:
+    page.run_action(page.server(number), "Kill", confirm=True)
+    page.wait_until(f"server {number} is down", lambda: server_roles(page)[number] != "follower")
 
 
 def capture_demo_states(tabs: ScreenshotTabs, demo: Demo) -> None:
@@ -116,8 +122,7 @@ def capture_demo_states(tabs: ScreenshotTabs, demo: Demo) -> None:
     tabs.capture("8-frozen-view")
     tabs.toggle_freeze()
     for number in servers_in_role(page, "follower"):
-        page.run_action(page.server(number), "Kill", confirm=True)
-        page.wait_until(f"server {number} is down", lambda number=number: server_roles(page)[number] != "follower")
+        kill_follower(page, number)
     page.wait_for_status("NO QUORUM")
     tabs.capture("9-no-quorum")
     for name in PAGES:
@@ -220,11 +225,8 @@ def capture_applications(browser: Browser, demo: Demo, lab_page: Page, directory
             latch = f"/teams/{number % 7}/service-{number}/_c_{UUID(int=number)}-latch-{number:010}"
             applications.put(f"team {number % 5}", {latch: (A, b"worker-%d" % (number % 5))})
         tabs.capture("16-hundred-applications")
-        for number in servers_in_role(lab_page, "follower"):
-            lab_page.run_action(lab_page.server(number), "Kill", confirm=True)
-            lab_page.wait_until(
-                f"server {number} is down", lambda number=number: server_roles(lab_page)[number] != "follower"
-            )
+        for follower in servers_in_role(lab_page, "follower"):
+            kill_follower(lab_page, follower)
         tabs.page.wait_for_status("NO QUORUM")
         tabs.capture("17-no-quorum")
     finally:

@@ -20,6 +20,7 @@ from tests.support.cli import CHECKOUT, ZOOSCOPE, Client, Command, manage
 from tests.support.ensemble import RunningEnsemble
 from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
+from tests.support.trees import create_children
 from tests.support.zooscope import Zooscope
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
@@ -71,15 +72,6 @@ def mark_time(cli: Client, path: str, changes: int) -> str:
 
 def list_changes(cli: Client, arguments: str) -> list[dict]:
     return [change for change in cli.json(f"history {arguments}") if change["kind"] != "gap"]
-
-
-def create_children(zk: KazooClient, parent: str, count: int) -> None:
-    zk.ensure_path(parent)
-    for start in range(0, count, 1_000):
-        transaction = zk.transaction()
-        for number in range(start, min(start + 1_000, count)):
-            transaction.create(f"{parent}/n-{number:06}")
-        transaction.commit()
 
 
 def test_status_shows_the_servers(cli: Client) -> None:

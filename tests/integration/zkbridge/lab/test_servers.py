@@ -10,7 +10,7 @@ import pytest
 from tests.integration.conftest import Factory
 from tests.support.ensemble import RunningEnsemble
 from tests.support.polling import wait_for
-from zkbridge.lab.servers import HOST
+from zkbridge.lab.links import HOST
 
 pytestmark = pytest.mark.ensemble
 

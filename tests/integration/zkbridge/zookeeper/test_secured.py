@@ -19,7 +19,7 @@ from tests.support.ensemble import RunningEnsemble
 from tests.support.mirror_harness import clock, running_mirror
 from tests.support.secured_server import NETTY_JARS, SecuredServer, secured_server
 from zkbridge.common.clusters import Cluster, Sasl, Tls
-from zkbridge.lab.servers import HOST
+from zkbridge.lab.links import HOST
 from zkbridge.zookeeper.auth import ClusterCredentials
 from zkbridge.zookeeper.close_session import CloseUnconfirmedError, SessionNotClosedError, close_other_session
 from zkbridge.zookeeper.probes import ServerProbes

@@ -11,7 +11,8 @@ from tests.support.ensemble import RunningEnsemble, connected
 from tests.support.on_call import OnCall, monitor
 from tests.support.polling import wait_for
 from tests.support.receiver import Receiver
-from zkbridge.lab.servers import HOST, format_zoo_cfg
+from zkbridge.lab.links import HOST
+from zkbridge.lab.servers import format_zoo_cfg
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
 

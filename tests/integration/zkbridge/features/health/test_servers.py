@@ -36,7 +36,7 @@ from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.bridge import Features
 from zkbridge.common.clusters import Tls
 from zkbridge.features.health import server_faults
-from zkbridge.lab.servers import HOST
+from zkbridge.lab.links import HOST
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.observations import ServerMetricsReport, format_hex
 from zkbridge.runtime.connection import Connection, ConnectionConfig
