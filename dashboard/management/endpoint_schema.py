@@ -68,7 +68,7 @@ def _object(properties: dict[str, Schema], required: list[str] | None = None) ->
 def _simplify(node: Any) -> Any:
     """Convert to JSON Schema draft 7 and forbid additional properties.
 
-    Descriptions and examples are dropped. Titles are dropped too, because each one would become a TypeScript type alias.
+    Descriptions and examples are dropped. So are titles, because each one would become a TypeScript type alias.
     """
     if isinstance(node, list):
         return [_simplify(item) for item in node]
