@@ -215,6 +215,8 @@ def test_retried_fencing_never_names_a_leader_and_stays_critical() -> None:
         lock = (C + attempt, protobuf(b"ns", b"nn2", b"n2"))
         groups.append(apply(cluster, case, {"ActiveStandbyElectorLock": lock}, 4_000))
     assert [(group.state, group.leader) for group in groups] == [("changing", "")] * 4 + [("critical", "")] * 26
+    assert "No failover controller" in groups[-2].message
+    assert "has not fenced" in groups[-1].message
 
 
 def test_retries_share_a_deadline_but_a_later_transition_has_its_own() -> None:
