@@ -21,7 +21,7 @@ router = Router("users", "/invite")
 
 class InviteLink(Struct):
     url: str
-    """It is '' if nobody has created a link."""
+    """The invite link, or '' if nobody has created one."""
     expires_at: Ms
     """When the link expires, or when one that is created now would."""
 

@@ -94,7 +94,7 @@ class ExportQuery(Request, frozen=True):
     If that change deleted `path`, it is the state before the whole recursive delete began.
     """
     at: At = None
-    allow_stale: AllowStale = False
+    allow_stale: AllowStale = True
     before_loss: bool = False
     """Export the last known state from before the latest data loss."""
     list_all: ListAll = False

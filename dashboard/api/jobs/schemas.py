@@ -63,16 +63,18 @@ class Parameters(Message, frozen=True, forbid_unknown_fields=True):
     include_changes: bool | None = None
     to: str | None = None
     since: float | None = None
-    """The time range of a diff with the past, as Unix time in ms."""
+    """The earlier time of a diff with the past (Unix ms)."""
     until: float | None = None
+    """The later time of that diff (Unix ms)."""
     left: str | None = None
     right: str | None = None
     cluster: str | None = None
     """The other cluster of a copy or a diff. A private cluster is not named, and only `cluster_id` tells it apart."""
     cluster_id: str | None = None
     length: int | None = None
-    """The size in bytes and the digest of an uploaded file."""
+    """The size of an uploaded file in bytes."""
     sha256: str | None = None
+    """The digest of an uploaded file."""
     directory: str | None = None
     existing: ExistingPolicy | None = None
     ephemerals: EphemeralPolicy | None = None

@@ -23,7 +23,6 @@ from zkbridge.zookeeper.tls import TlsContext
 CHECKS_HOST = SpecifierSet(">=3.8.6, " + ", ".join(f"!=3.9.{patch}" for patch in range(6)))
 
 
-# In FIPS mode, the port speaks TLS 1.2 and rejects a certificate during the handshake. TLS 1.3 does so afterward.
 def is_streaming(harness: LearnerHarness) -> bool:
     return harness.learner.is_streaming
 
@@ -32,6 +31,7 @@ def names_certificate(harness: LearnerHarness) -> bool:
     return any(error and error.hint.startswith(CERTIFICATE_HINT) for error in harness.errors)
 
 
+# In FIPS mode, the port speaks TLS 1.2 and rejects a certificate during the handshake. TLS 1.3 does so afterward.
 @pytest.mark.parametrize("fips_mode", ["true", "false"])
 @pytest.mark.skipif(not CHECKS_HOST.contains(find_version()), reason="older releases accept any trusted certificate")
 async def test_certificate_for_another_host_is_named_as_the_cause(

@@ -453,7 +453,7 @@ class ApplicationStatus(NamedTuple):
     # What is wrong, or will be wrong if it lasts. The application is evaluated again at each ``after_ms``. A problem is
     # critical if the znodes show that some reads or writes cannot be served, and otherwise a warning.
     problems: Sequence[ApplicationProblem] = ()
-    # The keys of problems that can be neither confirmed nor ruled out. An open problem with such a key stays open.
+    # The keys or subjects of problems that can be neither confirmed nor ruled out. Such an open problem stays open.
     unchecked_keys: Iterable[str] = ()
     # False if `problems` hold even if some members are hidden or unreadable.
     needs_all_members: bool = True
