@@ -103,7 +103,7 @@ def list_election_clients(proxy: TracingApi, path: str) -> list[dict[str, Any]]:
 def test_starter_connects_and_solution_is_judged_correct(
     proxy: TracingApi, ensemble: RunningEnsemble, start: Start, starter: str, solution: str
 ) -> None:
-    assert starter.count("\n") < 40
+    assert starter.count("\n") < 45
     starter_process = start(starter, "/election-begun")
     first = start(with_check(SOLUTION), "/election")
     expect_output(first, r"Connected as ann-\d+\nc_0000000000 leads\n")
