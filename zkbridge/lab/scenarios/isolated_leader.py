@@ -130,8 +130,9 @@ SCENARIO = Scenario(
             "A rejoining server adopts the history of the new quorum leader, and drops any other proposals.",
         ),
     ),
-    conclusion="An acknowledged write is never lost. After a connection loss, a write may have been committed or "
-    "discarded, and the client cannot tell which: it has to read before it tries again.",
+    conclusion="An acknowledged write is never lost. After a connection loss, the client cannot know whether its "
+    "write was committed, so a retry must be safe to repeat. If every attempt carries the same version, the write "
+    "applies at most once, but BadVersion may then mean that the first attempt succeeded.",
     sizes=(3, 5, 7),
     needs_network_faults=True,
 )

@@ -16,7 +16,7 @@ from zkbridge.lab.scenarios.elections import (
     wait_for_failover,
 )
 from zkbridge.lab.scenarios.script import Question, Scenario, Script, change_nodes
-from zkbridge.model.text import format_duration
+from zkbridge.model.text import format_duration, format_timeout
 
 
 async def play(script: Script) -> None:
@@ -29,7 +29,8 @@ async def _stop_leader(script: Script) -> float:
     driver = script.driver
     before = get_candidates(driver, minimum=3)
     script.show(
-        f"{before.leader.name} is the leader, and {len(before.nodes) - 1} other nodes are candidates.",
+        f"{before.leader.name} is the leader, and {len(before.nodes) - 1} other nodes are candidates. Each has a "
+        f"session timeout of {format_timeout(before.leader.timeout_ms)}.",
         change_nodes(driver.draw_nodes(), position=None),
     )
     script.define(
@@ -77,6 +78,10 @@ async def _kill_leader(script: Script, graceful_failover_ms: float) -> None:
         SHORT_TIMEOUT_SECONDS,
     )
     script.show(f"{leader.name} is dead, but its session and its znode are still there, so nobody is notified.")
+    script.define(
+        f"The *session timeout* of {format_timeout(leader.timeout_ms)} counts from the last heartbeat, and ZooKeeper "
+        "checks it only at intervals. The wait after a kill can therefore be a little shorter or longer."
+    )
     script.check("Leader until the session expires", leader.name, driver.diagram().leader)
     script.report("Waiting for a new leader")
     failover = await wait_for_failover(driver, before, exited_at)

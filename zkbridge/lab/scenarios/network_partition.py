@@ -95,10 +95,17 @@ async def _run_long_partition(script: Script) -> None:
             SHORT_TIMEOUT_SECONDS,
         )
     duration = format_duration(failover.detection_ms + failover.election_ms)
+    picture = driver.draw_nodes(with_servers=True)
+    # The storage rejects a write only after it has seen the new leader's, so this proves that both nodes led.
+    await driver.wait_until(
+        f"{leader.name} writes as the leader after {failover.leader} has taken over",
+        lambda: any(record.actor == leader.name for record in driver.find_records("refused", since=partitioned_at)),
+        SHORT_TIMEOUT_SECONDS,
+    )
     script.show(
-        f"{duration} into a longer partition, {failover.leader} takes over, and {leader.name} cannot know that "
-        "its session has expired.",
-        driver.draw_nodes(with_servers=True),
+        f"{duration} into a longer partition, {leader.name}'s session expires, and {failover.leader} takes over. "
+        f"{leader.name} did not stop when it lost its connection, so two nodes lead.",
+        picture,
         is_key=True,
     )
     script.check("Leader after the long partition", before.successor.name, failover.leader)
@@ -139,6 +146,10 @@ async def _run_long_partition(script: Script) -> None:
         f"{rejoined.position}.",
         driver.draw_nodes(with_servers=True),
     )
+    script.define(
+        "The nodes use *kazoo*, a Python client. Since version 3.9.3, the Java client does not wait that long: it "
+        "gives up its session if it cannot reach a server for 4/3 of the timeout."
+    )
     script.check(
         "Session after rejoining", f"not {leader.session}", rejoined.session, rejoined.session != leader.session
     )
@@ -161,8 +172,8 @@ SCENARIO = Scenario(
             ),
         ),
     ),
-    conclusion="The ensemble decides when a session expires, and a client that is cut off learns of it only after it "
-    "reconnects. A leader must therefore stop acting as soon as it loses its connection.",
+    conclusion="The ensemble expires the session of a client that is cut off, and cannot notify it. A leader "
+    "must therefore stop acting as soon as it loses its connection. This one did not, and so two nodes led.",
     min_nodes=3,
     needs_network_faults=True,
 )

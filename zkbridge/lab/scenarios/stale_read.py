@@ -32,7 +32,7 @@ async def play(script: Script) -> None:
         await sync
         synced_value = await b.get()
         synced = await draw_messages(
-            driver, stale_read.sent_at, a, b, shows=("call", "REQUEST", "COMMIT", "SYNC", "log")
+            driver, stale_read.sent_at, a, b, shows=("call", "PROPOSAL", "REQUEST", "COMMIT", "SYNC", "log")
         )
 
         script.show(
@@ -43,8 +43,17 @@ async def play(script: Script) -> None:
         script.check("Client B's read", "old", stale_value, answer="old")
         script.ask()
         outcome = "only after" if waiting else "before"
-        script.show(f'sync() returns only after the link has healed, and client B then reads "{synced_value}".', synced)
+        script.show(
+            "The link heals, and the proposal that it held up arrives. Only then does sync() return, and client B "
+            f'reads "{synced_value}".',
+            synced,
+        )
         script.check("When sync() returned, relative to the healing", "only after", outcome, answer=SYNC_WAITS)
+        assert synced.messages is not None
+        proposals = [
+            arrow for arrow in synced.messages.arrows if (arrow.name, arrow.receiver) == ("PROPOSAL", b.server)
+        ]
+        script.check("The follower received the proposal", True, any(arrow.delivered_at for arrow in proposals))
         script.check("Client B's read after sync()", "new", synced_value)
 
 
@@ -61,15 +70,16 @@ SCENARIO = Scenario(
             introduction="The link from the quorum leader to server {follower} will be cut.",
         ),
         Question(
-            "What does sync() do if client B calls it while the link is cut?",
+            "What does sync() do if client B calls it while the link is briefly cut?",
             (SYNC_WAITS, "It returns at once", "It asks another follower"),
-            "sync() goes through the quorum leader, and returns only when the client's server has caught up.",
+            "sync() goes through the quorum leader. It waits only if the cut is brief: after 4 s in this lab, the "
+            "follower drops its clients, and sync() ends with a connection loss.",
             introduction="sync() asks a client's server to catch up.",
         ),
     ),
-    conclusion="This is a stale read: all servers apply writes in one order, but a server can lag. Calling sync() "
-    "first almost always helps, but is no strict guarantee: it asks no majority, so a deposed quorum leader can still "
-    "answer it (ZOOKEEPER-1675).",
+    conclusion="This is a stale read: a server can lag. Calling sync() first almost always helps, but is no strict "
+    "guarantee. Within one session, though, requests run in order, and a client sees its own acknowledged writes, "
+    "and never an older state than before.",
     sizes=(3, 5, 7),
     needs_network_faults=True,
 )

@@ -43,7 +43,7 @@ async def play(script: Script) -> None:
     leader_now = driver.node(leader.id)
     application_leader = driver.node(driver.diagram().leader)
     script.show(
-        f"The nodes have reconnected, and {application_leader.name} leads the application.",
+        f"The nodes have reconnected, and {application_leader.name} still leads, with the same session and znode.",
         driver.draw_nodes(with_servers=True),
     )
     script.check("Application leader", leader.id, application_leader.id, answer=application_leader.name)
@@ -158,7 +158,9 @@ SCENARIO = Scenario(
         Question(
             "Who leads the application after the servers' election?",
             ("{leader}", "{successor}", "no one"),
-            "The application's leader is just a client. It reconnects, and keeps its session and its znode.",
+            "A session can outlast an election that is longer than its timeout: among the servers, only the quorum "
+            "leader expires sessions, and a new one gives each a full timeout again. A Java client of version 3.9.3 or "
+            "later may give up its session sooner.",
             introduction="{leader} led the application, and lost its connection when the quorum leader died.",
         ),
     ),
