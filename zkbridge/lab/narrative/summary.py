@@ -606,9 +606,6 @@ class SummaryBuilder:
             if woken_count > 1:
                 sentence.text(f" {woken_count} nodes woke up where one was enough (herd effect).")
             is_pending |= self._write_group_leader(sentence, chain, group)
-        is_recovery = chain.category == "ensemble up" or chain.counts[ev.QuorumRestored]
-        if is_recovery or any(event.cause is None for event in deletions):
-            self._write_reported_expiries(sentence, chain)
         if any(map(self._has_expired_early, events)):
             sentence.text(" A session's timeout counts from its last heartbeat.")
         for group in dict.fromkeys(event.group for event in events):
@@ -616,18 +613,6 @@ class SummaryBuilder:
         if involves_ensemble:
             is_pending |= self._write_ensemble_state(sentence, chain)
         return is_pending
-
-    def _write_reported_expiries(self, sentence: Sentence, chain: EventChain) -> None:
-        """Mention the expiries that only the nodes have noticed, as when Zooscope was disconnected too."""
-        recent = [
-            event
-            for event in self._correlator.log.partitions[0].values()
-            if chain.at - SETTLE_MS <= event.at <= chain.latest_at + SETTLE_MS
-        ]
-        observed = {event.subject for event in recent if isinstance(event, ev.SessionEnded)}
-        if nodes := {event.subject for event in recent if isinstance(event, ev.SessionLossNoticed)} - observed:
-            subject = format_count(len(nodes), "node reports that its session", "nodes report that their sessions")
-            sentence.text(f" {subject} expired.")
 
     def _has_expired_early(self, event: Event) -> bool:
         """Return whether a session expired less than its timeout after the fault, which needs an explanation."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from tests.support.simulated_cluster import SESSION_TIMEOUT_MS, SimulatedCluster, make_session_seen
-from tests.unit.zkbridge.lab.narrative.support import kill, lose_quorum, request_action, restore_quorum
+from tests.unit.zkbridge.lab.narrative.support import kill, lose_quorum, request_action
 from zkbridge.model.observations import Member, Probe, SessionStatus, format_hex
 
 
@@ -102,12 +102,6 @@ def test_session_that_was_not_closed_is_reported_as_expired() -> None:
     labels = [event.label for event in cluster.timeline.events.values() if event.lane == "ceres"]
     assert "session expired" in labels
     assert "closed its session" not in labels
-
-
-def test_expiries_that_only_the_nodes_noticed_are_in_the_headline() -> None:
-    cluster = restore_quorum(lose_quorum(SimulatedCluster()), expired_node="atlas")
-    cluster.delete(cluster.candidates["atlas"], inferred=True)
-    assert "1 node reports that its session expired." in cluster.advance(2_000).headline
 
 
 def test_first_quorum_of_the_lab_ends_no_outage() -> None:
