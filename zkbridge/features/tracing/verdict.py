@@ -14,7 +14,6 @@ from collections.abc import Callable, Collection, Sequence
 from typing import NamedTuple
 
 from zkbridge.model.seen_clients import ClientTrace, QueueActivity
-from zkbridge.model.text import sanitize_name
 from zkbridge.model.znode import name_of, parent_of
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.tracing import ElectionVerdict
@@ -318,7 +317,7 @@ def _assess_first(client: ClientTrace, activity: QueueActivity, if_right: str, h
         return Assessment("unknown", "Is first in line but has not checked yet.")
     if activity.deleted_sibling:
         return _sticky_mistake(f"{_describe_takeover(activity)}, although it had seen others ahead.", _LIST_AGAIN)
-    return _sticky_mistake("Has no watch, so it does not know that it is first in line.", "List the candidates.")
+    return _sticky_mistake("Has not listed the candidates again, so it does not know that it is first.", _LIST_AGAIN)
 
 
 def _assess_without_predecessor_watch(
@@ -364,22 +363,23 @@ def _assess_without_predecessor_watch(
             message = f"Sorts names as text, not by sequence number: {message[0].lower()}{message[1:]}"
             return _sticky_mistake(message, _SORT_NUMERICALLY)
         return _sticky_mistake(message, _WATCH_PREDECESSOR)
+    if has_helper(predecessor) and not is_polling:
+        message = "Does not watch its predecessor, but another session from the same host watches"
+        return Assessment("unknown", f"{message} {name_of(predecessor)} and may belong to the same program.")
+    if _watches_other_znode(client, path):
+        # The message does not name the znode, because viewers may not be allowed to see its path.
+        message = "Watches another znode instead of its predecessor. Tracing cannot tell whether that is enough."
+        return Assessment("unknown", message)
     if is_polling:
         message = f"Polls instead of watching, so it will be slow to notice when {name_of(predecessor)} is deleted."
-        return _assess_other_watch(client, path) or Assessment("unknown", message)
-    if has_helper(predecessor):
-        message = f"Has no watch, but another session from the same host watches {name_of(predecessor)}"
-        return Assessment("unknown", f"{message} and may belong to the same program.")
+        return Assessment("unknown", message)
+    message = _describe_useless_watches(client, path)
     if may_check_again:
         return Assessment(
-            "unknown", f"Has no watch. Unless it polls, it will not notice when {name_of(predecessor)} is deleted."
+            "unknown", f"{message}. Unless it polls, it will not notice when {name_of(predecessor)} is deleted."
         )
     if not activity.last_read_at and not is_known_election:
-        return Assessment("unknown", "Has no watch and never listed the candidates. It may not be running an election.")
-    if assessment := _assess_other_watch(client, path):
-        return assessment
-    own = [znode for znode in (path, parent_of(path)) if _watches_znode(client, znode)]
-    message = f"Watches only {_format_names(own)}" if own else "Has no watch"
+        return Assessment("unknown", f"{message} and never listed the candidates. It may not be running an election.")
     message += f", so it will never notice when {name_of(predecessor)} is deleted."
     if activity.last_read_at and None in _predecessors_by_text(path, ranking):
         message += " It may be sorting names as text, which would put it first."
@@ -387,16 +387,17 @@ def _assess_without_predecessor_watch(
     return _sticky_mistake(f"{message} It must not act as the leader: {first} is first in line.", _WATCH_PREDECESSOR)
 
 
-def _assess_other_watch(client: ClientTrace, path: Path) -> Assessment | None:
-    """Name a watched znode outside the queue. The client may learn from it that the leader has gone."""
+def _watches_other_znode(client: ClientTrace, path: Path) -> bool:
+    """Return whether the client watches a znode outside the queue, from which it may learn that the leader has gone."""
     watched = {*client.data_watches, *client.child_watches, *client.persistent_watches, *client.recursive_watches}
-    others = watched - {path, parent_of(path), "/zookeeper/config"}
-    if not others:
-        return None
-    # A znode below the election's parent is the most likely to be part of it.
-    other = min(others, key=lambda znode: (not znode.startswith(parent_of(path) + "/"), znode))
-    message = f"Watches {sanitize_name(other)} instead of its predecessor. Tracing cannot tell whether that is enough."
-    return Assessment("unknown", message)
+    return bool(watched - {path, parent_of(path), "/zookeeper/config"})
+
+
+def _describe_useless_watches(client: ClientTrace, path: Path) -> str:
+    """Describe the watches of a client that no deletion of another candidate would notify."""
+    if own := [znode for znode in (path, parent_of(path)) if _watches_znode(client, znode)]:
+        return f"Watches only {_format_names(own)}"
+    return "Watches only a znode that does not exist" if client.exists_watches else "Has no watch"
 
 
 def _sticky_mistake(message: str, advice: str) -> Assessment:

@@ -53,4 +53,16 @@ def test_client_that_watches_a_znode_outside_the_queue_is_not_judged(watched: st
     assert assessment is not None
     is_outside = "current" in watched
     assert assessment.verdict == ("unknown" if is_outside or is_polling else "wrong")
-    assert (f"Watches {watched} " in assessment.message) == is_outside
+    assert ("Watches another znode" in assessment.message) == is_outside
+    assert "current" not in assessment.message, "the znode may be below a parent that viewers cannot read"
+
+
+@pytest.mark.parametrize("idle_ms", [5_000, 59_000])
+@pytest.mark.parametrize(
+    "watches", [{"data_watches": {"/master"}}, {"data_watches": {OWN}}, {"exists_watches": {"/master"}}, {}]
+)
+def test_verdict_reports_no_watch_only_if_there_is_none(watches: dict[str, set[str]], idle_ms: int) -> None:
+    activity = QueueActivity({OWN: "ephemeral"}, last_read_at=1, last_activity_at=60_000 - idle_ms)
+    assessment = assess(idle_client(activity, **watches), OWN, Ranking(CANDIDATES))
+    assert assessment is not None
+    assert ("Has no watch" in assessment.message) == (not watches)
