@@ -148,8 +148,6 @@ class TaskRow(Message, frozen=True):
     """``promoted`` is a former worker that has become the master, and so also has the first row."""
     znode: PicturedZnode
     """The master's candidate znode, or the worker's entry in the registry."""
-    queue: Path
-    """The parent of the row's unfinished tasks."""
     tasks: list[PicturedTask]
 
 

@@ -149,13 +149,13 @@ class Recording:
             task = PicturedTask(number, paths[-1], stage, "new" if has_moved else "exists", origin)
             tasks.setdefault(assignees[-1] if assignees else None, []).append(task)
         master = self._draw_znode(self.master, self.master.znode, "Ephemeral candidate", position)
-        rows = [TaskRow("master", master, TASKS_PATH, tasks.get(None, []))]
+        rows = [TaskRow("master", master, tasks.get(None, []))]
         for index, worker in enumerate(self.workers):
             is_master = worker.node.id == self.master.id
             # A large lab has more workers than tasks. The master prefers those that registered first.
             if index < TASK_COUNT or worker in tasks or is_master:
                 entry = self._draw_znode(worker.node, worker.entry, "Ephemeral entry", position)
-                rows.append(TaskRow("promoted" if is_master else "worker", entry, worker.queue, tasks.get(worker, [])))
+                rows.append(TaskRow("promoted" if is_master else "worker", entry, tasks.get(worker, [])))
         return Picture(self.get_time(position) if position else self._driver.now, task_rows=rows)
 
     def _draw_znode(self, node: Node, path: Path, label: str, position: int) -> PicturedZnode:
@@ -231,7 +231,7 @@ async def _assign_tasks(script: Script, recording: Recording, watcher: Watcher) 
         SHORT_TIMEOUT_SECONDS,
     )
     script.show(
-        f"A client creates {TASK_COUNT} tasks. Each is a znode that waits under {TASKS_PATH}.", recording.draw(created)
+        f"A client creates {TASK_COUNT} tasks. Each is a znode that waits for the master.", recording.draw(created)
     )
     script.check("Waiting tasks", TASK_COUNT, len(recording.list_tasks(TASKS_PATH, created)))
     assigned = await recording.wait_for(
@@ -368,7 +368,7 @@ async def _finish_tasks(script: Script, recording: Recording, watcher: Watcher) 
     writes = Counter(event.path for event in recording.events if event.kind in ("created", "data"))
     drawn = [(task.path, row.znode.owner) for row in picture.task_rows for task in row.tasks]
     script.show(
-        f"The remaining workers finish. Each of the {TASK_COUNT} tasks is now one result under {STATUS_PATH}.", picture
+        f"The remaining workers finish. Each of the {TASK_COUNT} tasks is now one znode with its result.", picture
     )
     script.check("Tasks that are waiting or assigned", 0, sum(parent_of(path) != STATUS_PATH for path in stored))
     script.check("Results that were written exactly once", TASK_COUNT, sum(writes[path] == 1 for path in stored))

@@ -33,14 +33,14 @@ async def play(script: Script) -> None:
 async def _play_three_servers(script: Script) -> None:
     leader, (first, second) = await script.driver.wait_for_roles()
     async with open_client(script.driver, leader) as client:
-        response = await _kill_and_write(script, client, "", "a", "With all 3 servers up", hides_majority=True)
+        response = await _kill_and_write(script, client, "", "a", "With all 3 servers up", hides="majority")
         script.check("Write with all servers up", OK, response)
         script.ask()
         await script.proceed(f"Killing server {first}")
         response = await _kill_and_write(script, client, first, "b", "With 1 of 3 servers down")
         script.check("Write with 1 of 3 servers down", OK, response, answer=SUCCEEDS)
         await script.proceed(f"Killing server {second}")
-        response = await _kill_and_write(script, client, second, "c", "With 2 of 3 servers down")
+        response = await _kill_and_write(script, client, second, "c", "With 2 of 3 servers down", hides="log")
         script.define(LOST_DEFINITION)
         script.check("Write with 2 of 3 servers down", LOST, response)
 
@@ -50,7 +50,7 @@ async def _play_four_servers(script: Script) -> None:
     leader, (first, second, _) = await _grow_to_four(script)
     async with open_client(driver, leader) as client:
         situation = "In an ensemble of 4 with 1 server down"
-        response = await _kill_and_write(script, client, first, "d", situation, hides_majority=True)
+        response = await _kill_and_write(script, client, first, "d", situation, hides="majority")
         script.check("Write with 1 of 4 servers down", OK, response)
         script.ask()
         await script.proceed(f"Killing server {second}")
@@ -93,11 +93,12 @@ async def _grow_to_four(script: Script) -> tuple[str, list[str]]:
 
 
 async def _kill_and_write(
-    script: Script, client: Client, victim: str, value: str, situation: str, *, hides_majority: bool = False
+    script: Script, client: Client, victim: str, value: str, situation: str, *, hides: str = ""
 ) -> str:
     """Record a step in which the client writes just after ``victim``, if any, has died, and return the response.
 
-    Set ``hides_majority`` if a question follows, which the size of the majority would answer.
+    The picture ``hides`` the 'majority' if its size would answer the next question. It hides each 'log' if only the
+    leader is left, because no message shows that server's log, and only the dead servers would seem to have one.
     """
     driver = script.driver
     since = driver.now
@@ -109,7 +110,7 @@ async def _kill_and_write(
             EXPIRY_TIMEOUT_SECONDS,
         )
     response = await client.set(value)
-    shows = set(WRITE) - {"majority"} if hides_majority else WRITE
+    shows = set(WRITE) - {hides}
     picture = await draw_messages(driver, since, client, shows=shows)
     outcome = "is committed" if response == OK else f"finds no majority, and the client reports {response}"
     script.show(f'{situation}, the write of "{value}" {outcome}.', picture)

@@ -61,7 +61,8 @@ async def play(script: Script) -> None:
     stale = replace(znodes[0], owner_state="killed")
     znodes = await _try_addresses([stale, *znodes[1:], new_entry])
     script.show(
-        f"{new_id} has registered, but the client still finds the address of the dead {worker.name}.",
+        f"{new_id} has registered, but the client still finds the address of the dead {worker.name}, and cannot "
+        "connect to it.",
         Picture(driver.now, znodes=znodes),
         is_key=True,
     )
@@ -79,6 +80,10 @@ async def play(script: Script) -> None:
         f"{format_duration(deleted_at - exited_at)} after the kill, {worker.name}'s session expires, and the "
         "stale address disappears.",
         Picture(driver.now, znodes=[deleted, *znodes[1:]]),
+    )
+    script.define(
+        "A client keeps its list current with a *watch on the registry's children*. When an entry is created or "
+        "deleted, the watch fires, and the client lists the entries again, with a new watch."
     )
     script.check(
         "Time from the kill to the deletion of the entry",

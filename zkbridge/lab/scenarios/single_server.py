@@ -42,8 +42,8 @@ async def play(script: Script) -> None:
 def _introduce_course(script: Script) -> None:
     driver = script.driver
     script.show(
-        "A distributed system is a set of processes, usually on different machines, that work together by sending "
-        f"messages. These {len(_list_nodes(driver))} processes are a small one.",
+        "A distributed system is a set of processes, usually on different machines, that work together. "
+        f"These {len(_list_nodes(driver))} processes are a small one.",
         replace(_draw(driver), ensemble=None),
     )
     script.define(
@@ -71,12 +71,14 @@ def _introduce_course(script: Script) -> None:
     ]
     script.show(
         "But the nodes must then agree on a leader, find each other and notice failures. ZooKeeper is a coordination "
-        "service: it provides what they need for that.",
+        "service for that: HBase, Hadoop, and Kafka before version 4 use it, so that they need not write consensus "
+        "themselves.",
         driver.draw_table("What a cluster needs", ["The nodes must", "They ask", "The solution is called"], needs),
     )
     script.define(
         "A *leader* is the one node that decides for the others. A *coordination service* keeps the few facts on which "
-        "all nodes must agree, and tells them when one changes."
+        "all nodes must agree, and tells them when one changes. *Consensus* is reaching such agreement despite "
+        "failures."
     )
 
 
@@ -87,9 +89,9 @@ async def _kill_only_server(script: Script, server: str) -> None:
         f"The {len(sessions)} nodes are connected to ZooKeeper, which for now is only server {server}.", _draw(driver)
     )
     script.define(
-        "A *server* is a ZooKeeper process, which stores data. Each node is a *client*: it asks a server to *read* or "
-        "*write* that data. Its *session*, drawn as a ring, is its membership in ZooKeeper, and can outlast a "
-        "connection."
+        "A *server* is a ZooKeeper process, which stores data. Each node is a *client*: it sends a server messages to "
+        "*read* or *write* that data. Its *session*, drawn as a ring, is its membership in ZooKeeper, and can outlast "
+        "a connection."
     )
     script.ask(server=server)
     await script.proceed(f"Killing server {server}")

@@ -44,7 +44,7 @@ function renderResultTable({ title, columns, rows }: ScenarioTable): TemplateRes
 
 const OWNER_STATES = { connected: "connected", disconnected: "connection lost", killed: "killed", ended: "gone" };
 
-/** Draws a row for each znode. Its owner is on the right, and a client that tried its address is on the left. */
+/** Draws a row for each znode. Its owner is on the right, and beyond that a client that tried to reach the owner. */
 function renderZnodes(znodes: readonly PicturedZnode[]): TemplateResult {
   const hasClient = znodes.some((znode) => znode.is_reachable !== undefined);
   return html`<div class="znode-picture" data-client=${hasClient} style=${styles({ "--rows": String(znodes.length) })}>
@@ -57,7 +57,7 @@ function renderZnodes(znodes: readonly PicturedZnode[]): TemplateResult {
 function renderZnode(znode: PicturedZnode, index: number, znodes: readonly PicturedZnode[]): TemplateResult {
   const { owner, owner_state: ownerState = "connected", is_reachable: isReachable } = znode;
   const attempt = html`<p class="pictured-attempt" data-broken=${!isReachable}>
-    ${icon(isReachable ? "i-check" : "i-x")}${isReachable ? "answers" : "refused"}
+    ${icon(isReachable ? "i-check" : "i-x")}${isReachable ? "answers" : "no answer"}
   </p>`;
   // The znodes of one owner are adjacent, and share its box.
   const owned = znodes.filter((other) => other.owner === owner);
@@ -68,16 +68,19 @@ function renderZnode(znode: PicturedZnode, index: number, znodes: readonly Pictu
   >
     <b>${escapeInvisible(owner ?? "")}</b> ${OWNER_STATES[ownerState]}
   </p>`;
-  return html`<div class="pictured-row" style=${styles({ "--row": String(index + 2) })}>
-    ${isReachable === undefined ? nothing : attempt} ${renderZnodeBox(znode)} ${owner ? renderSession(znode) : nothing}
-    ${owner && owned[0] === znode ? ownerBox : nothing}
+  const isChild = znodes.some((other) => znode.path.startsWith(`${other.path}/`));
+  return html`<div class="pictured-row" data-child=${isChild} style=${styles({ "--row": String(index + 2) })}>
+    ${renderZnodeBox(znode, html`<code>${escapeInvisible(znode.path)}</code>`)}
+    ${owner ? renderSession(znode) : nothing} ${owner && owned[0] === znode ? ownerBox : nothing}
+    ${isReachable === undefined ? nothing : attempt}
   </div>`;
 }
 
-function renderZnodeBox({ path, label, state = "exists", is_reachable: isReachable }: PicturedZnode): TemplateResult {
+function renderZnodeBox(znode: PicturedZnode, detail: unknown = nothing): TemplateResult {
+  const { label, state = "exists", is_reachable: isReachable } = znode;
   const problem = state !== "exists" ? state : isReachable === false ? "stale" : "";
   return html`<p class="pictured-znode" data-state=${state} data-broken=${problem !== ""}>
-    <span><b>${label}</b> <code>${escapeInvisible(path)}</code></span> ${problem && html`<strong>${problem}</strong>`}
+    <span><b>${label}</b> ${detail}</span> ${problem && html`<strong>${problem}</strong>`}
   </p>`;
 }
 
@@ -95,11 +98,11 @@ function renderTaskRows(rows: readonly TaskRow[]): TemplateResult {
   </div>`;
 }
 
-function renderTaskRow({ role, znode, queue, tasks }: TaskRow, index: number): TemplateResult {
+function renderTaskRow({ role, znode, tasks }: TaskRow, index: number): TemplateResult {
   const isKilled = (znode.owner_state ?? "connected") !== "connected";
-  const renderStage = (stage: PicturedTask["stage"], parent: string) =>
+  const renderStage = (stage: PicturedTask["stage"]) =>
     html`<div class="pictured-stage" data-stage=${stage}>
-      <h3>${STAGE_TITLES[stage]} <code>${parent}/</code></h3>
+      <h3>${STAGE_TITLES[stage]}</h3>
       <ul>
         ${tasks.filter((task) => task.stage === stage).map((task) => renderTask(task, isKilled))}
       </ul>
@@ -109,21 +112,17 @@ function renderTaskRow({ role, znode, queue, tasks }: TaskRow, index: number): T
       <b>${escapeInvisible(znode.owner ?? "")}</b> ${isKilled ? `killed ${role}` : ROLE_NAMES[role]}
     </p>
     ${role === "promoted" ? nothing : renderSession(znode)} ${renderZnodeBox(znode)}
-    ${role === "master" ? renderStage("waiting", queue) : [renderStage("assigned", queue), renderStage("done", RESULTS_PATH)]}
+    ${role === "master" ? renderStage("waiting") : [renderStage("assigned"), renderStage("done")]}
   </div>`;
 }
 
 const ROLE_NAMES = { master: "master", worker: "worker", promoted: "ex-worker" };
 const STAGE_TITLES = { waiting: "Waiting", assigned: "Assigned", done: "Done" };
 
-/** The parent of the results, which is `STATUS_PATH` in zkbridge/lab/workload/model.py. */
-const RESULTS_PATH = "/lab/status";
-
 function renderTask({ number, path, stage, state, note }: PicturedTask, isWorkerKilled: boolean): TemplateResult {
   const isStuck = isWorkerKilled && stage === "assigned" && state !== "deleted";
   const remark = isStuck ? "stuck" : note;
   return html`<li class="pictured-task" data-state=${state} data-broken=${isStuck} title=${path}>
     <b>Task ${number}</b> ${remark && html`<small>${escapeInvisible(remark)}</small>`}
-    <code>${path.slice(path.lastIndexOf("/") + 1)}</code>
   </li>`;
 }
