@@ -98,7 +98,7 @@ async def play(script: Script) -> None:
 SCENARIO = Scenario(
     "commit",
     "How a write is committed",
-    "One server, the quorum leader, orders all writes, and the others follow it. Which messages does a write need?",
+    "Advanced: the quorum leader orders all writes, and the other servers follow it. Which messages does a write need?",
     play,
     questions=(
         Question(

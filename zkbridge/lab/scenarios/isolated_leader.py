@@ -113,8 +113,8 @@ def _find_servers(picture: Picture, state: str) -> str:
 SCENARIO = Scenario(
     "isolated-leader",
     "Isolated leader",
-    "The quorum leader is cut off from its followers and receives a write. What does the client see, and what becomes "
-    "of the write?",
+    "Advanced: the quorum leader is cut off from its followers and receives a write. What does the client see, and "
+    "what becomes of the write?",
     play,
     questions=(
         Question(

@@ -34,6 +34,11 @@ async def _play_three_servers(script: Script) -> None:
     leader, (first, second) = await script.driver.wait_for_roles()
     async with open_client(script.driver, leader) as client:
         response = await _kill_and_write(script, client, "", "a", "With all 3 servers up", hides="majority")
+        script.define(
+            "The servers' own *leader*, the quorum leader, sends each write to its *followers* as a *PROPOSAL*. Each "
+            "adds it to its *log*, and answers with an *ACK*. A write is *committed* once it is final. Time runs to "
+            "the right."
+        )
         script.check("Write with all servers up", OK, response)
         script.ask()
         await script.proceed(f"Killing server {first}")
@@ -41,7 +46,7 @@ async def _play_three_servers(script: Script) -> None:
         script.check("Write with 1 of 3 servers down", OK, response, answer=SUCCEEDS)
         await script.proceed(f"Killing server {second}")
         response = await _kill_and_write(script, client, second, "c", "With 2 of 3 servers down", hides="log")
-        script.define(LOST_DEFINITION)
+        script.define(f"{LOST_DEFINITION} A *looking* server has no leader, and serves no clients.")
         script.check("Write with 2 of 3 servers down", LOST, response)
 
 
@@ -76,6 +81,7 @@ async def _play_four_servers(script: Script) -> None:
             "most recent log wins the election, and the winner commits everything in it.",
             picture,
         )
+        script.define("The winner sends each follower the writes that it lacks (*DIFF*), or the whole tree (*SNAP*).")
         script.check("Value after the restart", "d or e", value, value in ("d", "e"))
 
 

@@ -32,7 +32,8 @@ async def play(script: Script) -> None:
         raise ScenarioError("This demo has too few server IDs left to grow the ensemble again. Restart the demo.")
     await driver.create(SCENARIO_ROOT)
     _introduce_course(script)
-    script.report("Reducing ZooKeeper to one server")
+    # The lesson shows only the introduction, which must therefore leave the servers alone.
+    await script.proceed("Reducing ZooKeeper to one server")
     await resize_ensemble(driver, voters=1)
     (server,) = driver.ensemble().servers
     await _kill_only_server(script, server)

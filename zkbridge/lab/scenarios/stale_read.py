@@ -60,7 +60,8 @@ async def play(script: Script) -> None:
 SCENARIO = Scenario(
     "stale-read",
     "Reading from a follower",
-    "A follower briefly loses its link to the quorum leader. One client writes, and another reads. What does it get?",
+    "Advanced: a follower briefly loses its link to the quorum leader. One client writes, and another reads. What does "
+    "it get?",
     play,
     questions=(
         Question(

@@ -147,7 +147,7 @@ def _with_known_leader(ensemble: Ensemble) -> Ensemble | None:
 SCENARIO = Scenario(
     "two-leaders",
     "Kill the quorum leader",
-    "The server that orders all writes is killed. Which one takes over, and what happens to the application?",
+    "Advanced: the server that orders all writes is killed. Which one takes over, and what happens to the application?",
     play,
     questions=(
         Question(
