@@ -300,6 +300,7 @@ export class App {
       isLecturer: () => this.permissionNames.has("scenario.run"),
       getServerNow: () => this.connection.serverNow,
       applyRoute: (route) => this.applyRoute(route),
+      dispatch: (command) => this.dispatch(command),
       onChange,
     });
     this.setFollowing(this.followOnLoad);

@@ -96,6 +96,7 @@ export async function showCourse(root: HTMLElement, course: Course): Promise<voi
   }
 
   function dispatch(command: Command): void {
+    if (command.type === "switch-scenario") location.hash = command.name;
     if (command.type !== "run-action") return;
     if (command.method === "scenario.run") location.hash = command.id;
     if (command.method === "scenario.reset") location.hash = "";

@@ -10,6 +10,7 @@ import type {
   Groups,
   Lab,
   Problem,
+  ScenarioRun,
   Status,
   Summary,
   Timeline,
@@ -90,6 +91,8 @@ type ClusterCommand =
   | { type: "expire-session"; sessionId: string }
   /** Removes nodes (client processes) whose sessions have ended from the diagram. */
   | { type: "dismiss-nodes"; ids: readonly string[] }
+  /** Ends a run of a scenario, and starts the scenario `name` once the lab has been reset. */
+  | { type: "switch-scenario"; run: ScenarioRun; name: string }
   /** Controls the load generator of the demo lab. */
   | { type: "workload"; act: "start"; body: ActionBody<"workload.start"> }
   | { type: "workload"; act: "stop" | "clear"; body?: never };

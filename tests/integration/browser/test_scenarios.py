@@ -111,7 +111,8 @@ def test_failed_check_ends_the_run_and_offers_to_try_again(operator: Page, demo:
     wait_for_step(operator, 1)
 
     assert play_to_end(operator) == "conclusion"
-    operator.button("Next: Watch types").click()
+    expect(operator.button("Next: Watch types")).to_be_visible()
+    operator.tab.keyboard.press("PageDown")
     expect(operator.find(".player h1")).to_have_text("Watch types")
     operator.button("Exit", exact=True).click()
     expect(operator.button("Start: Watch types")).to_be_enabled()

@@ -1,7 +1,7 @@
 import type { ActionBody, ClassroomAction, ClassroomBody } from "../../api/client";
 import { reportOutcome } from "../../api/outcomes";
 import { ClassParticipation, LecturerSync, QuestionDialog } from "../../features/classroom";
-import type { Classroom } from "../../live/protocol";
+import type { Classroom, ScenarioRun } from "../../live/protocol";
 import type { Command } from "../../live/view";
 import type { TimeTravel } from "../../playback/time_travel";
 import type { Services } from "../../ui/services";
@@ -42,6 +42,7 @@ interface LabControllerOptions {
   isLecturer: () => boolean;
   getServerNow: () => number;
   applyRoute: (route: Route) => void;
+  dispatch: (command: Command) => void;
   onChange: () => void;
 }
 
@@ -83,6 +84,8 @@ export class LabController {
     switch (command.type) {
       case "workload":
         return void this.runWorkloadAction(command.act, command.body);
+      case "switch-scenario":
+        return this.switchScenario(command.run, command.name);
       case "classroom-action":
         if (command.act !== "end") return void this.runClassroomAction(command.act, command.body);
         return dialogs.open(
@@ -126,6 +129,18 @@ export class LabController {
   private followLecturer(classroom: Classroom | null): void {
     this.following.update(classroom);
     this.options.onChange();
+  }
+
+  private switchScenario(run: ScenarioRun, name: string): void {
+    const { services, dispatch } = this.options;
+    const unsubscribe = services.store.live.subscribe("scenario", (scenarios) => {
+      if (!scenarios?.past?.some((finished) => finished.run === run.run)) return;
+      unsubscribe();
+      dispatch({ type: "run-action", method: "scenario.run", id: name });
+    });
+    dispatch({ type: "run-action", method: "scenario.reset", id: run.name });
+    dispatch({ type: "navigate", page: "lab" });
+    services.query.setParam("tab", null);
   }
 
   private async runWorkloadAction(

@@ -114,7 +114,7 @@ export function formatShortList(names: readonly string[]): string {
 
 const TOOLTIP = "Heals all links, resumes all paused processes and starts all servers. Exited nodes are not restarted.";
 
-/** Renders the button that ends every fault that was injected in the lab. It is disabled if there is none. */
+/** Renders the button that ends every fault that was injected in the lab. A scenario or a reset heals its own. */
 export function renderHealAllButton(view: ViewState): TemplateResult | typeof nothing {
   if (!view.permissions.has(HEAL_ALL.method)) return nothing;
   return renderActionButton(
@@ -124,7 +124,7 @@ export function renderHealAllButton(view: ViewState): TemplateResult | typeof no
       id: NO_TARGET,
       className: "heal-button",
       tooltip: TOOLTIP,
-      disabled: !getFaults(view.lab).length,
+      disabled: !getFaults(view.lab).length || isLabBusy(view),
     },
     html`${icon(HEAL_ALL.icon)}${HEAL_ALL.label}`,
   );

@@ -52,10 +52,11 @@ export class ScenarioPlayer extends AppComponent {
   /** The buttons are never `disabled`, because they would lose the focus. */
   private renderControls(run: ScenarioRun): TemplateResult {
     const isLast = isLastStep(run.step);
-    // Next turns into a button that ends the run, so the second half of a double click would discard the run before its conclusion is read.
+    // The second half of a double click would skip an answer, or end the run before its conclusion is read.
     const advance = ({ detail: clickCount }: MouseEvent): void => {
-      if (!isLast) this.move(1);
-      else if (clickCount < 2) this.exit(run);
+      if (clickCount > 1) return;
+      if (isLast) this.exit(run);
+      else this.move(1);
     };
     const exit = html`<button class="btn-line" @click=${() => this.exit(run)}>${icon("i-x")}Exit</button>`;
     const retry = html`<button class="btn-line" @click=${() => this.startAfter(run, run.name)}>
@@ -149,15 +150,8 @@ export class ScenarioPlayer extends AppComponent {
     if (command) this.view.dispatch(command);
   }
 
-  /** Ends the run, and starts a scenario once the lab has been reset. */
   private startAfter(run: ScenarioRun, name: string): void {
-    const { view } = this;
-    const unsubscribe = this.services.store.live.subscribe("scenario", (scenarios) => {
-      if (!scenarios?.past?.some((finished) => finished.run === run.run)) return;
-      unsubscribe();
-      view.dispatch({ type: "run-action", method: "scenario.run", id: name });
-    });
-    this.exit(run);
+    this.view.dispatch({ type: "switch-scenario", run, name });
   }
 
   /** Resets the lab, and returns to the list from which the scenario was started. */

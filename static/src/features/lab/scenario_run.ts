@@ -51,5 +51,9 @@ export function getStepCommand(view: ViewState, direction: -1 | 1): Command | nu
 /** Returns the command for a key. A presenter's remote sends one of these pairs of keys, depending on the model. */
 export function getStepCommandForKey(key: string, view: ViewState): Command | null {
   if (["ArrowLeft", "ArrowUp", "PageUp"].includes(key)) return getStepCommand(view, -1);
-  return ["ArrowRight", "ArrowDown", "PageDown", " "].includes(key) ? getStepCommand(view, 1) : null;
+  if (!["ArrowRight", "ArrowDown", "PageDown", " "].includes(key)) return null;
+  const run = getShownRun(view);
+  if (run?.step?.kind !== "conclusion" || !view.permissions.has("scenario.run")) return getStepCommand(view, 1);
+  const next = getNextScenario(view, run.name);
+  return next ? { type: "switch-scenario", run, name: next.name } : null;
 }

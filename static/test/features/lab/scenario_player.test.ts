@@ -1,9 +1,15 @@
 import { expect, it } from "vitest";
+import { renderHealAllButton } from "../../../src/features/lab/faults";
 import { renderScenarioPlayer } from "../../../src/features/lab/scenario_player";
+import { getStepCommandForKey } from "../../../src/features/lab/scenario_run";
+import type { Lab } from "../../../src/live/protocol";
 import { mount } from "../../support/mount";
 
-it("does not finish when a double click on Next has just shown the conclusion", async () => {
-  const step = { number: 2, kind: "conclusion", text: "Done.", picture: { at: 0 } };
+it.each([
+  ["statement", "scenario.step"],
+  ["conclusion", "scenario.reset"],
+])("stays at the %s that the first half of a double click on Next has shown", async (kind, method) => {
+  const step = { number: 2, kind, text: "Done.", picture: { at: 0 } };
   const page = await mount(null, {
     view: {
       page: "overview",
@@ -17,7 +23,7 @@ it("does not finish when a double click on Next has just shown the conclusion", 
   finish.dispatchEvent(new MouseEvent("click", { detail: 2 }));
   expect(page.commands).toEqual([]);
   finish.dispatchEvent(new MouseEvent("click", { detail: 1 }));
-  expect(page.commands[0]).toMatchObject({ method: "scenario.reset" });
+  expect(page.commands[0]).toMatchObject({ method });
 });
 
 it.each([
@@ -26,7 +32,11 @@ it.each([
   ["my-client", "Finish"],
 ])("ends the scenario %s with the button %s", async (name, label) => {
   const step = { number: 2, kind: "conclusion", text: "Done.", picture: { at: 0 } };
-  const available = { first: { title: "First" }, second: { title: "Second" }, "my-client": { title: "Mine" } };
+  const available = {
+    first: { title: "First" },
+    second: { name: "second", title: "Second" },
+    "my-client": { title: "Mine" },
+  };
   const page = await mount(null, {
     view: { page: "overview", permissions: new Set(["scenario.run"]) },
     topics: { scenario: { available, order: Object.keys(available), current: { name, state: "running", step } } },
@@ -34,4 +44,21 @@ it.each([
   page.services.store.subscribe("scenario", () => {});
   await page.render(renderScenarioPlayer());
   expect(page.root.querySelector(".player-controls > :last-child")!.textContent.trim()).toBe(label);
+  const command = getStepCommandForKey("PageDown", page.view);
+  expect(command?.type === "switch-scenario" ? command.name : command).toBe(name === "first" ? "second" : null);
+});
+
+it.each([
+  ["running", true],
+  ["passed", false],
+])("disables Heal everything only during a run (%s)", async (state, isDisabled) => {
+  const lab = { faults: { f1: { id: "f1", kind: "node.pause", subject: "atlas", since: 0 } } } as unknown as Lab;
+  const page = await mount(null, {
+    view: { permissions: new Set(["lab.heal"]), lab },
+    topics: { scenario: { current: { name: "zombie", state } } },
+  });
+  page.services.store.subscribe("scenario", () => {});
+  await page.settle();
+  await page.render(renderHealAllButton(page.view));
+  expect(page.root.querySelector("button")!.disabled).toBe(isDisabled);
 });
