@@ -17,7 +17,7 @@ from zkbridge.lab.workload.topic import WorkloadView
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.classroom import CLASSROOM_PATH, Classroom
 from zkbridge.protocol.recording import RecordedMarker
-from zkbridge.protocol.scenarios import Scenarios
+from zkbridge.protocol.scenarios import LabReset, Scenarios
 from zkbridge.runtime.signals import Phase, Signal
 
 
@@ -45,6 +45,7 @@ class LabFeature:
         self.narrative = NarrativeFeature(features, self.correlator, self._faults, self.workload.owns)
         self.record_read: Signal[[ProcessRecord, Ms]] = Signal()
         self._scenarios = Scenarios({}, [])
+        self._last_reset: LabReset | None = None
         self._classroom = Classroom()
         self.usage_measured: Signal[[ResourceUsage]] = Signal()
         self.scenarios_reported: Signal[[Scenarios]] = Signal()
@@ -89,6 +90,10 @@ class LabFeature:
         if self.workload.refresh(self._features.context.session.state == "live", now_ms):
             self._workload_changed.send()
         self._report_workload()
+        reset = self._scenarios.reset
+        if reset != self._last_reset and reset is not None and reset.state == "done":
+            self.narrative.summary.start_over(now_ms)
+        self._last_reset = reset
 
     def _report_workload(self) -> None:
         for report in self.workload.drain_reports():

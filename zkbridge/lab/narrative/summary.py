@@ -5,7 +5,7 @@ similar events. It then describes the resulting state: who leads now, and what i
 dashboard shows the most important entry as its headline.
 
 A chain becomes *final* when no more events are expected for it, and is then no longer rendered on every refresh. The
-*initial* entry describes the cluster as Zooscope found it at startup.
+*initial* entry describes the cluster as Zooscope found it at startup, or after a reset of the lab.
 """
 
 from __future__ import annotations
@@ -236,13 +236,18 @@ class SummaryBuilder:
     def __init__(self, correlator: EventCorrelator, initial_state: InitialState) -> None:
         self._correlator = correlator
         self._initial_state = initial_state
-        self._initial_chain = EventChain(INITIAL_ENTRY_ID, "initial", correlator.started_at, correlator.started_at)
-        self._chains = [self._initial_chain]
-        self._chains_by_event: dict[int, EventChain] = {}
-        self._is_startup_over = False
         self._skipped_range: tuple[Ms, Ms] = (0.0, 0.0)
         self._names_version = 0
         self.version = 0
+        self.start_over(correlator.started_at)
+
+    def start_over(self, now: Ms) -> None:
+        """Drop all entries, and describe the cluster as it is from ``now`` on, as after a reset of the lab."""
+        self._started_at = now
+        self._initial_chain = EventChain(INITIAL_ENTRY_ID, "initial", now, now)
+        self._chains = [self._initial_chain]
+        self._chains_by_event: dict[int, EventChain] = {}
+        self._is_startup_over = False
 
     def value(self, now: Ms) -> Summary:
         self.refresh(now)
@@ -294,7 +299,7 @@ class SummaryBuilder:
     # Assigning events to chains
 
     def _assign(self, event: Event) -> None:
-        if event.at < self._correlator.started_at and event.subject != "bridge":
+        if event.at < self._started_at and event.subject != "bridge":
             return
         cause_ids = (ancestor.id for ancestor in iter_causes(event) if ancestor.id in self._chains_by_event)
         cause_chain = next((self._chains_by_event[cause_id] for cause_id in cause_ids), None)

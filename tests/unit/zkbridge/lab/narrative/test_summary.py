@@ -28,6 +28,7 @@ from zkbridge.lab.node_names import get_node_name
 from zkbridge.mirror.change_log import ChangeEntry
 from zkbridge.model.observations import SessionStatus, format_hex
 from zkbridge.protocol.base import ErrorInfo
+from zkbridge.protocol.scenarios import LabReset, Scenarios
 
 
 def initial_state(cluster: SimulatedCluster) -> str:
@@ -947,6 +948,17 @@ def test_recursive_delete_is_reported_at_and_under_its_root() -> None:
         cluster.put(path)
     cluster.advance(5_000).delete(*reversed(paths))
     assert cluster.headline.startswith("4 znodes were deleted at and under /app (1).")
+
+
+def test_headline_starts_over_after_a_reset() -> None:
+    cluster = SimulatedCluster().start_nodes(3).advance(5_000)
+    welcome = cluster.headline
+    cluster.put("/before")
+    assert cluster.advance(5_000).headline != welcome
+    cluster.lab.scenarios_reported.send(Scenarios({}, [], reset=LabReset("done")))
+    assert cluster.advance(5_000).summary == [welcome]
+    cluster.advance(5_000).put("/after")
+    assert "/after" in cluster.advance(5_000).headline
 
 
 def test_classroom_group_is_omitted() -> None:
