@@ -42,6 +42,7 @@ _MAYBE_HERD = Assessment(
     "unknown", f"{verdict.HERD_MESSAGE} That is a mistake in an election, but this may not be one."
 )
 _ON_DEMAND = Assessment("unknown", explain_needs_mirror("Checking a client").message)
+_UNREADABLE = Assessment("unknown", "Zooscope may no longer read its znodes.")
 _JUST_CONNECTED = Assessment("unknown", "Has just connected.")
 _JUST_JOINED = Assessment("unknown", "Has just joined.")
 
@@ -170,6 +171,8 @@ class TracingTopic:
         for key, client in self.clients.items():
             if not client.disconnected_at:
                 self._results[key] = self._assess_client(client, self._results.get(key), rankings)
+            elif (result := self._results.get(key)) and self._visibility.unlistable_ancestor(result.path or "/"):
+                self._results[key] = _ClientResult(_UNREADABLE)  # Its last verdict names the group and its candidates.
         return previous != {key: msgspec.structs.astuple(result) for key, result in self._results.items()}
 
     def value(self) -> Tracing:

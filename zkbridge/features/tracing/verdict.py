@@ -389,15 +389,19 @@ def _assess_without_predecessor_watch(
 
 def _watches_other_znode(client: ClientTrace, path: Path) -> bool:
     """Return whether the client watches a znode outside the queue, from which it may learn that the leader has gone."""
-    watched = {*client.data_watches, *client.child_watches, *client.persistent_watches, *client.recursive_watches}
-    return bool(watched - {path, parent_of(path), "/zookeeper/config"})
+    return bool(_list_watched_znodes(client) - {path, parent_of(path), "/zookeeper/config"})
+
+
+def _list_watched_znodes(client: ClientTrace) -> set[Path]:
+    return {*client.data_watches, *client.child_watches, *client.persistent_watches, *client.recursive_watches}
 
 
 def _describe_useless_watches(client: ClientTrace, path: Path) -> str:
     """Describe the watches of a client that no deletion of another candidate would notify."""
     if own := [znode for znode in (path, parent_of(path)) if _watches_znode(client, znode)]:
         return f"Watches only {_format_names(own)}"
-    return "Watches only a znode that does not exist" if client.exists_watches else "Has no watch"
+    has_watch = client.exists_watches or _list_watched_znodes(client)
+    return "Watches no candidate" if has_watch else "Has no watch"
 
 
 def _sticky_mistake(message: str, advice: str) -> Assessment:

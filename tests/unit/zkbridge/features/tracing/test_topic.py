@@ -633,6 +633,21 @@ def test_late_trace_does_not_reveal_a_name_under_an_unreadable_znode_that_was_re
     assert [step.path for step in client.steps] == ["/app/public"]
 
 
+def test_verdict_of_a_disconnected_client_is_withheld_once_its_election_is_unreadable(ensemble: FakeEnsemble) -> None:
+    ensemble.cluster.put("/app")
+    ensemble.cluster.put("/app/secret-election")
+    _, (client, _) = create_candidates(ensemble, 2, "/app/secret-election", "secret_")
+    ensemble.wait(4)
+    client.crash()
+    assert client.traced.group == "/app/secret-election"
+
+    ensemble.cluster.protect("/app")
+    ensemble.wait(2)
+
+    assert (client.traced.group, client.traced.verdict) == ("", "unknown")
+    assert "secret" not in client.traced.message
+
+
 def test_revocation_withholds_requests_from_before_the_clock_was_set_back() -> None:
     cluster = SimulatedCluster(lab=False)
     cluster.features.tracing.topic.reset("localhost:2182")

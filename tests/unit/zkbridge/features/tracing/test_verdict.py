@@ -59,7 +59,14 @@ def test_client_that_watches_a_znode_outside_the_queue_is_not_judged(watched: st
 
 @pytest.mark.parametrize("idle_ms", [5_000, 59_000])
 @pytest.mark.parametrize(
-    "watches", [{"data_watches": {"/master"}}, {"data_watches": {OWN}}, {"exists_watches": {"/master"}}, {}]
+    "watches",
+    [
+        {"data_watches": {"/master"}},
+        {"data_watches": {"/zookeeper/config"}},
+        {"data_watches": {OWN}},
+        {"exists_watches": {"/master"}},
+        {},
+    ],
 )
 def test_verdict_reports_no_watch_only_if_there_is_none(watches: dict[str, set[str]], idle_ms: int) -> None:
     activity = QueueActivity({OWN: "ephemeral"}, last_read_at=1, last_activity_at=60_000 - idle_ms)
