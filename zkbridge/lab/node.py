@@ -525,6 +525,7 @@ class Node:
     def create_sequential(self, parent: str, prefix: str, data: bytes = b"") -> str:
         """Create an ephemeral sequential znode. If an earlier attempt succeeded without a reply, reuse its znode."""
         if parent in self.unconfirmed_parents:
+            self.client.sync(parent)  # The server that the node has reconnected to may not have that znode yet.
             for name in self.list_in_sequence(parent):
                 stat = self.client.exists(join(parent, name))
                 if stat is not None and stat.ephemeralOwner == self.session:
