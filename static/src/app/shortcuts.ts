@@ -31,7 +31,8 @@ const GLOBAL_SHORTCUTS: readonly Shortcut[] = [
   bind("/", "Search znodes (or Ctrl+K, or ⌘K)", () => ({ type: "focus-search" })),
   {
     ...bind(" ", "Freeze or unfreeze the view, or press the focused button", () => ({ type: "toggle-freeze" })),
-    isAvailable: (view) => hasPresenterKeys(view) && !isPlayingScenario(view),
+    // A remote can send Space, also during the reset between two scenarios. Freezing would keep the next from starting.
+    isAvailable: (view) => hasPresenterKeys(view) && (Boolean(view.playback) || !lab?.isLabBusy(view)),
   },
   {
     keys: ["[", "]"],

@@ -24,6 +24,13 @@ describe("keyboard shortcuts", () => {
     expect(getCommandForKey("x", view)).toBeNull();
   });
 
+  it("do not freeze the view during the reset between two scenarios", () => {
+    const { app, backend } = startApp();
+    backend.sendHello({ role: "operator", permissions: [], lab: true });
+    backend.sendSnapshot("scenario", { available: {}, order: [], current: { name: "kinds", state: "resetting" } });
+    expect(getCommandForKey(" ", app.view())).toBeNull();
+  });
+
   it("offer the projector view only in the lab", () => {
     const view = startApp().app.view();
     expect(getCommandForKey("p", view)).toEqual({ type: "toggle-presentation" });

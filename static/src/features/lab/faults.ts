@@ -237,5 +237,6 @@ function renderUndoButton(view: ViewState, fault: Fault): TemplateResult | typeo
   const action = getUndoAction(fault);
   if (!view.permissions.has(action.method)) return nothing;
   const label = UNDO_LABELS[action.method]?.button ?? "Undo";
-  return renderActionButton(view, { ...action, ariaLabel: `${label}: ${describeFault(fault)}` }, label);
+  const ariaLabel = `${label}: ${describeFault(fault)}`;
+  return renderActionButton(view, { ...action, ariaLabel, disabled: isLabBusy(view) }, label);
 }

@@ -5,4 +5,4 @@ export { describeHealResult, renderFaultBanner } from "./faults";
 export { renderLabPage } from "./lab_page";
 export { renderResetBar, renderScenarioBar } from "./scenario_bar";
 export { renderScenarioPlayer } from "./scenario_player";
-export { getStepCommandForKey } from "./scenario_run";
+export { getStepCommandForKey, isLabBusy } from "./scenario_run";

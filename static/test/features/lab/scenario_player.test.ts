@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { renderHealAllButton } from "../../../src/features/lab/faults";
+import { renderFaultList, renderHealAllButton } from "../../../src/features/lab/faults";
 import { renderScenarioPlayer } from "../../../src/features/lab/scenario_player";
 import { getStepCommandForKey } from "../../../src/features/lab/scenario_run";
 import type { Lab } from "../../../src/live/protocol";
@@ -51,14 +51,18 @@ it.each([
 it.each([
   ["running", true],
   ["passed", false],
-])("disables Heal everything only during a run (%s)", async (state, isDisabled) => {
-  const lab = { faults: { f1: { id: "f1", kind: "node.pause", subject: "atlas", since: 0 } } } as unknown as Lab;
+])("disables Heal everything and Resume only during a run (%s)", async (state, isDisabled) => {
+  const lab = {
+    faults: { f1: { id: "f1", kind: "node.pause", subject: "atlas", undo_command: "node.resume", since: 0 } },
+  } as unknown as Lab;
   const page = await mount(null, {
-    view: { permissions: new Set(["lab.heal"]), lab },
+    view: { permissions: new Set(["lab.heal", "node.resume"]), lab },
     topics: { scenario: { current: { name: "zombie", state } } },
   });
   page.services.store.subscribe("scenario", () => {});
   await page.settle();
-  await page.render(renderHealAllButton(page.view));
-  expect(page.root.querySelector("button")!.disabled).toBe(isDisabled);
+  for (const render of [renderHealAllButton, renderFaultList]) {
+    await page.render(render(page.view));
+    expect(page.root.querySelector("button")!.disabled).toBe(isDisabled);
+  }
 });
