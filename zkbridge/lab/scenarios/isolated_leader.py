@@ -131,8 +131,8 @@ SCENARIO = Scenario(
         ),
     ),
     conclusion="An acknowledged write is never lost. After a connection loss, the client cannot know whether its "
-    "write was committed, so a retry must be safe to repeat. If every attempt carries the same version, the write "
-    "applies at most once, but BadVersion may then mean that the first attempt succeeded.",
+    "write was committed, so a retry must be safe to repeat. A repeated sequential create can make a second znode. A "
+    "set with the same version applies at most once, but BadVersion may then mean that the first attempt succeeded.",
     sizes=(3, 5, 7),
     needs_network_faults=True,
 )

@@ -5,7 +5,9 @@ from __future__ import annotations
 import asyncio
 import contextlib
 
-from zkbridge.lab.scenarios.driver import ScenarioError
+from msgspec.structs import replace
+
+from zkbridge.lab.scenarios.driver import LabDriver, ScenarioError
 from zkbridge.lab.scenarios.elections import (
     EXPIRY_TIMEOUT_SECONDS,
     SHORT_TIMEOUT_SECONDS,
@@ -18,6 +20,7 @@ from zkbridge.lab.scenarios.elections import (
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
 from zkbridge.model.text import format_duration
 from zkbridge.protocol.groups import Node
+from zkbridge.protocol.scenarios import Picture
 
 # The latency that is added in each direction.
 LATENCY_MS = 300
@@ -80,6 +83,15 @@ async def play(script: Script) -> None:
     await _run_long_partition(script)
 
 
+def _draw_both_leaders(driver: LabDriver, old_leader: Node) -> Picture:
+    """Draw the old leader as it was at the takeover. It steps down within a second, when the storage rejects it."""
+    picture = driver.draw_nodes(with_servers=True)
+    assert picture.diagram is not None
+    node = picture.diagram.nodes[old_leader.id]
+    node = replace(node, lab=replace(node.lab, elected_at=old_leader.lab.elected_at))
+    return replace(picture, diagram=replace(picture.diagram, nodes=picture.diagram.nodes | {node.id: node}))
+
+
 async def _run_long_partition(script: Script) -> None:
     driver = script.driver
     before = get_candidates(driver, minimum=3)
@@ -95,7 +107,7 @@ async def _run_long_partition(script: Script) -> None:
             SHORT_TIMEOUT_SECONDS,
         )
     duration = format_duration(failover.detection_ms + failover.election_ms)
-    picture = driver.draw_nodes(with_servers=True)
+    picture = _draw_both_leaders(driver, leader)
     # The storage rejects a write only after it has seen the new leader's, so this proves that both nodes led.
     await driver.wait_until(
         f"{leader.name} writes as the leader after {failover.leader} has taken over",

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Literal
+
 from zkbridge.lab.messages.diagram import HANDSHAKE, find_repeated_election
 from zkbridge.lab.scenarios.clients import LOST, LOST_DEFINITION, OK, WRITE, Client, draw_messages, open_client
 from zkbridge.lab.scenarios.driver import LabDriver
@@ -99,7 +101,13 @@ async def _grow_to_four(script: Script) -> tuple[str, list[str]]:
 
 
 async def _kill_and_write(
-    script: Script, client: Client, victim: str, value: str, situation: str, *, hides: str = ""
+    script: Script,
+    client: Client,
+    victim: str,
+    value: str,
+    situation: str,
+    *,
+    hides: Literal["", "majority", "log"] = "",
 ) -> str:
     """Record a step in which the client writes just after ``victim``, if any, has died, and return the response.
 
@@ -118,7 +126,11 @@ async def _kill_and_write(
     response = await client.set(value)
     shows = set(WRITE) - {hides}
     picture = await draw_messages(driver, since, client, shows=shows)
-    outcome = "is committed" if response == OK else f"finds no majority, and the client reports {response}"
+    outcome = (
+        "is committed"
+        if response == OK
+        else f"finds no majority, so the leader steps down, and the client reports {response}"
+    )
     script.show(f'{situation}, the write of "{value}" {outcome}.', picture)
     return response
 

@@ -67,7 +67,8 @@ SCENARIO = Scenario(
         Question(
             'Client A writes "new" and gets "ok". What does client B read next?',
             ("old", "new", "an error"),
-            "A write needs only a majority. Each server answers reads from its own copy, without asking the others.",
+            "The cut holds up the proposal, but a write needs only a majority. Each server answers reads from its own "
+            "copy, without asking the others.",
             introduction="The link from the quorum leader to server {follower} will be cut.",
         ),
         Question(

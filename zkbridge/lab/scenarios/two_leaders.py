@@ -32,7 +32,8 @@ async def play(script: Script) -> None:
     script.ask(leader=leader.name, successor=nodes[1].name)
 
     def has_reconnected(node: Node) -> bool:
-        return node.lab.connection == "connected"
+        """A node sets its watch again after it has reconnected, and the picture must not lack one."""
+        return node.lab.connection == "connected" and (node.is_leader or bool(node.watches))
 
     script.report("Waiting for the nodes")
     await driver.wait_until(

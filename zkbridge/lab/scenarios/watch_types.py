@@ -147,5 +147,5 @@ SCENARIO = Scenario(
         ),
     ),
     conclusion="exists and getData watch a znode itself, and getChildren watches its list of children. A watch fires "
-    "once, so a client can miss a change, but it reads the latest value when it sets the watch again.",
+    "once, so a client can miss a change, but it reads the value again when it sets the next watch.",
 )
