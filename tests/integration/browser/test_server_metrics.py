@@ -94,11 +94,13 @@ def test_charts_match_mntr(page: Page, ensemble: RunningEnsemble) -> None:
 
         def read_settled() -> dict[str, list[float]] | None:
             series = read_series(page, started_ms)
+            # Each mntr counts as a request, so polling it before the rates have settled could keep them from settling.
+            is_quiet = series["connection_rate"][-1:] == [0] and series["request_rate"][-1:] < [10]
+            if not is_quiet:
+                return None
             mntr = read_mntr(ensemble)
             gauges = {"watches": "watch_count", "znodes": "znode_count", "data_size": "approximate_data_size"}
-            if any(series[kind][-1:] != [mntr[name]] for kind, name in gauges.items()):
-                return None
-            return series if series["connection_rate"][-1] == 0 and series["request_rate"][-1] < 10 else None
+            return series if all(series[kind][-1:] == [mntr[name]] for kind, name in gauges.items()) else None
 
         series = page.wait_until("the gauges equal mntr and the rates have settled", read_settled)
         after = read_mntr(ensemble)
