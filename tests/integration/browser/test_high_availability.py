@@ -188,7 +188,9 @@ def test_tasks_complete_while_processes_are_killed_continuously(chromium: Browse
         return scenario_run.count() > 0
 
     def advance_scenario() -> bool:
-        ann.tab.keyboard.press("ArrowRight")  # Unlike the button, the key does nothing at the last step.
+        # At the last step, the button would end the run. Testing its label and clicking in one call avoids that race.
+        click_next = "(buttons) => buttons.forEach((button) => button.textContent.includes('Next') && button.click())"
+        ann.find(".player-next").evaluate_all(click_next)
         return ann.button("Finish").is_visible()
 
     def play_scenario() -> bool:

@@ -210,6 +210,7 @@ def test_concurrent_edits_are_merged(operator: Page, client: KazooClient) -> Non
 
 
 @pytest.mark.thorough
+@pytest.mark.skip_in_ha_deployment("a cluster with several bridges takes its rules only from the file")
 def test_add_and_evaluate_alert_rule(admin: Page) -> None:
     admin.open("/health")
     rules = admin.tab.get_by_role("region", name="Rules")

@@ -12,6 +12,8 @@ from tests.integration.browser.demo import Demo
 from tests.integration.browser.page import Page
 
 
+# A bridge that starts resumes an unfinished workload. Beside the other bridge, it could create a batch of tasks twice.
+@pytest.mark.usefixtures("ready_deployment")
 @pytest.mark.thorough
 def test_workload_runs_to_completion_and_can_be_cleared(
     operator: Page, demo: Demo, open_page: OpenPage, viewer_state: object
