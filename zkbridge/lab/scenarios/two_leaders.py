@@ -23,6 +23,7 @@ async def play(script: Script) -> None:
     )
     nodes = get_candidates(driver, minimum=2).nodes
     leader = nodes[0]
+    watchers = {node.id for node in nodes if node.watches}
     server = before.leader
     script.show(
         f"{leader.name} leads the application, and server {server} is the quorum leader.",
@@ -33,7 +34,7 @@ async def play(script: Script) -> None:
 
     def has_reconnected(node: Node) -> bool:
         """A node sets its watch again after it has reconnected, and the picture must not lack one."""
-        return node.lab.connection == "connected" and (node.is_leader or bool(node.watches))
+        return node.lab.connection == "connected" and (node.id not in watchers or bool(node.watches))
 
     script.report("Waiting for the nodes")
     await driver.wait_until(
