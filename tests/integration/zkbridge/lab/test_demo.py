@@ -67,6 +67,7 @@ def test_server_restarts_in_a_home_with_a_space_and_an_accent(tmp_path: Path) ->
         first_pid = demo.command.running()["server-1"]
         demo.post("servers/1/kill", force=True)
         wait_for("the server is down", lambda: demo.topic("status")["state"] != "live")
+        wait_for("its process has ended", lambda: "start" in demo.topic("ensemble")["servers"]["1"].get("actions", ()))
         demo.post("servers/1/start")
         wait_for("the server is back", lambda: demo.topic("status")["state"] == "live")
         assert demo.command.running()["server-1"] != first_pid

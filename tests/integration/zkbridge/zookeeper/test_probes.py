@@ -206,8 +206,11 @@ async def test_admin_server_is_used_if_four_letter_words_are_not_whitelisted(mak
             assert "missing_sources" not in details
             assert details["max_open_files"] > 0
             assert details["snapshot_at"] > 0
-            quorum = live_client.values["servers"]["quorum"]
-            assert (quorum["status"], quorum["verdict"]) == ("1 of 1 up", "can lose none")
+            # The metrics can arrive before the first probe.
+            await live_client.until(
+                "the server is probed", lambda: live_client.values["servers"]["quorum"]["status"] == "1 of 1 up"
+            )
+            assert live_client.values["servers"]["quorum"]["verdict"] == "can lose none"
             # This hint comes from the probes, which query AdminServer independently of the metrics.
             await live_client.until(
                 "the probes miss nothing",

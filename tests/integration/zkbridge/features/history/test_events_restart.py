@@ -19,6 +19,7 @@ from kazoo.security import make_digest_acl
 from tests.integration.conftest import Factory
 from tests.support.ensemble import RunningEnsemble
 from tests.support.zooscope import Zooscope
+from zkbridge.features.applications.history import MAX_OBSERVED_INTERVAL_MS
 from zkbridge.protocol.charts import Charts
 from zkbridge.protocol.ensemble import LeaderTerm, Servers
 from zkbridge.protocol.events import Event, Events
@@ -150,6 +151,7 @@ def test_history_survives_sigterm_and_sigkill(
     # Restart Zooscope cleanly, and fail over while it is stopped.
     zooscope.stop()
     fail_over(members, "pg1")
+    time.sleep(MAX_OBSERVED_INTERVAL_MS / 1000)  # After a shorter stop, the failover would count as observed.
     zooscope.start()
     second = wait_for_view(zooscope, "the history resumes", lambda view: view.has_resumed(1) and view.leader == "pg1")
     assert_restored(first, second)

@@ -68,13 +68,14 @@ async def test_sessions_topic_shows_churn(
                 value: dict[str, Any] = live_client.values.get("sessions", {}).get("churn", {})
                 return value
 
-            def count_servers_with_counters() -> int:
+            def list_servers_with_counters() -> set[str]:
                 details = live_client.values.get("servers", {}).get("details", {})
-                return sum(detail.get("source") == "mntr" for detail in details.values())
+                return {server for server, detail in details.items() if detail.get("source") == "mntr"}
 
+            # Just after a start, a server is known only by its address. Its samples begin again under its ID.
+            if "ZOOSCOPE_LEARNER" not in environment:
+                await live_client.until("both servers report", lambda: list_servers_with_counters() == {"1", "2"})
             await live_client.until("session churn is being reported", churn)
-            if has_local_sessions:  # Each server counts only its own local sessions.
-                await live_client.until("both servers have reported", lambda: count_servers_with_counters() == 2)
             await asyncio.to_thread(open_and_close_sessions, ensemble.hosts, SESSION_COUNT)
             # With local sessions, the count is an estimate. It subtracts the probe sessions that Zooscope opens at its
             # start, which the servers' first samples may or may not include.

@@ -68,11 +68,13 @@ async def test_hidden_and_redacted_content_is_withheld_even_from_admins(
             client.create("/keys/long", REDACTED_MARKER.encode() * 1_000)
             client.create(f"/app/{HIDDEN_MARKER}", HIDDEN_MARKER.encode())
 
+        async with admin.subscribe("status") as page:
+            await page.until_live()
+            initial_count = page.values["status"]["znodes"]
         await asyncio.to_thread(create_znodes)
         async with admin.subscribe(*TOPICS) as page:
             await page.until_live()
             await page.until("all topics have a value", lambda: all(topic in page.values for topic in TOPICS))
-            znode_count = page.values["status"]["znodes"]
 
             def make_changes() -> None:
                 client.set(f"/app/{HIDDEN_MARKER}", f"{HIDDEN_MARKER} again e".encode())
@@ -94,7 +96,7 @@ async def test_hidden_and_redacted_content_is_withheld_even_from_admins(
             children_topic = format_topic("children", path="/app")
             await page.until("the last change arrives", lambda: "seen" in page.values[children_topic].get("rows", {}))
             await page.until(
-                "only the visible znode is counted", lambda: page.values["status"]["znodes"] == znode_count + 1
+                "only the five visible znodes are counted", lambda: page.values["status"]["znodes"] == initial_count + 5
             )
 
             for path, expected in (
