@@ -74,7 +74,7 @@ class OwnDemo:
         self.post("lab/reset")
         wait_for("the reset starts", lambda: read_state() == "running")
         wait_for("the reset ends", lambda: read_state() != "running", RESET_TIMEOUT_SECONDS, interval_seconds=0.25)
-        assert read_state() == "done", self.topic("scenario")["reset"]
+        assert read_state() == "done", (self.topic("scenario")["reset"], self.topic("lab").get("faults"))
 
     def read_metric(self, name: str) -> list[str]:
         """Return each server's own value of a line in ``mntr``."""
