@@ -62,7 +62,8 @@ class RestartPlan:
         """Start a rolling restart.
 
         Raises:
-            CommandError: A server is not serving, or the quorum needs every voter and ``force`` is not set.
+            CommandError: A server is not serving, the members are unknown, or the quorum needs every voter and
+                ``force`` is not set.
         """
         if self.in_progress:
             raise CommandError("invalid-state", "A rolling restart is already in progress.")
@@ -76,6 +77,10 @@ class RestartPlan:
                 "'zooscope docs data-directory replace-a-dead-server'."
             )
             raise CommandError("invalid-state", message, hint)
+        if not all(record.probe.member.has_final_id for record in self._evidence.servers.values()):
+            # The connect string may omit members, and does not say which servers vote.
+            hint = "Zooscope needs a session and read access to /zookeeper/config. If it has just started, try again."
+            raise CommandError("invalid-state", "The members of the ensemble are not known yet.", hint)
         voters = [server_id for server_id, server in ensemble.servers.items() if server.voter]
         if not force and not QuorumRule.from_members(ensemble.servers.values()).fault_tolerance(voters):
             message = f"The quorum needs all {format_count(len(voters), 'voter')}."

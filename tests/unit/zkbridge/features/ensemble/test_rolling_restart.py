@@ -95,6 +95,20 @@ def start_external_restart() -> ExternalCluster:
     return cluster
 
 
+def test_restart_is_refused_until_the_members_are_known() -> None:
+    cluster = ExternalCluster()
+    members, plan = cluster.members, cluster.features.ensemble.restart_plan
+    cluster.use_provisional_ids()
+    cluster.poll_for(3, **UP)
+    with pytest.raises(CommandError) as raised:
+        plan.start(cluster.ensemble, "ann", cluster.now, force=True)
+    assert (raised.value.info.code, plan.value) == ("invalid-state", None)
+    cluster.members = members
+    cluster.poll_for(1, **UP)
+    plan.start(cluster.ensemble, "ann", cluster.now, force=False)
+    assert list(progress(cluster).servers) == ["1", "2", "3"]
+
+
 def test_every_failure_of_a_rolling_restart_has_its_recovery_and_none_is_a_problem() -> None:
     cluster = start_external_restart()
     for server in ("s1", "s3"):
