@@ -236,10 +236,15 @@ class Deployment:
         path = f"/public/{time.time_ns()}"
         self.clients[OPEN].create(path, makepath=True)
         wait_for("the history has the change", lambda: '"created"' in self.get(f"/api/history?path={path}"))
+        # After a restart, the recording can begin later than the history, and a file omits its first second.
+        self.wait_for_recording(int(time.time() * 1000))
         timestamp_ms = int(time.time() * 1000) + 1_500  # Topics are recorded once a second.
-        url = f"/api/recording?at={timestamp_ms}"
-        wait_for("the recording covers the present", lambda: self.user.send("GET", url)[1].get("end", 0) > timestamp_ms)
+        self.wait_for_recording(timestamp_ms)
         self.timestamps_ms.append(timestamp_ms)
+
+    def wait_for_recording(self, at_ms: int) -> None:
+        url = f"/api/recording?at={at_ms}"
+        wait_for("the recording reaches the time", lambda: self.user.send("GET", url)[1].get("end", 0) > at_ms)
 
     def plant(self, area: Area, *, is_unreadable: bool = False) -> None:
         """Create the area's znodes, which contain its markers."""
@@ -408,7 +413,7 @@ class Deployment:
         ):
             urls[endpoint].append(endpoint)
         outputs, failed = await asyncio.to_thread(canary.read_endpoints, self.stack.origin, token, urls)
-        assert not self.select_required(failed)
+        assert not {url: outputs[url] for endpoint in self.select_required(failed) for url in urls[endpoint]}
         return probed | outputs | await canary.read_topics(self.user, topics)
 
 
