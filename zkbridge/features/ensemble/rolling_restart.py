@@ -28,6 +28,8 @@ EXPECTED_DOWNTIME_MS = 120_000.0
 # Later restarts of a server are unplanned again, so that a forgotten rolling restart does not hide crashes.
 RETRY_PERIOD_MS = 3_600_000
 
+UNKNOWN_MEMBERS_MESSAGE = "The members of the ensemble are unknown."
+
 
 class RestartPlan:
     """The state of a rolling restart.
@@ -58,6 +60,11 @@ class RestartPlan:
     def in_progress(self) -> bool:
         return self.value is not None and self.value.ended_at is None
 
+    @property
+    def _are_members_known(self) -> bool:
+        """False while the connect string stands in for the members. It may omit some, and does not say which vote."""
+        return all(record.probe.member.has_final_id for record in self._evidence.servers.values())
+
     def start(self, ensemble: Ensemble, user: str, now: Ms, *, force: bool) -> None:
         """Start a rolling restart.
 
@@ -77,10 +84,12 @@ class RestartPlan:
                 "'zooscope docs data-directory replace-a-dead-server'."
             )
             raise CommandError("invalid-state", message, hint)
-        if not all(record.probe.member.has_final_id for record in self._evidence.servers.values()):
-            # The connect string may omit members, and does not say which servers vote.
-            hint = "Zooscope needs a session and read access to /zookeeper/config. If it has just started, try again."
-            raise CommandError("invalid-state", "The members of the ensemble are not known yet.", hint)
+        if not self._are_members_known:
+            hint = (
+                "If Zooscope has just started, try again. It must read /zookeeper/config, which exists in ZooKeeper "
+                "3.5 and newer. If that znode is empty, list a follower in the connect string."
+            )
+            raise CommandError("invalid-state", UNKNOWN_MEMBERS_MESSAGE, hint)
         voters = [server_id for server_id, server in ensemble.servers.items() if server.voter]
         if not force and not QuorumRule.from_members(ensemble.servers.values()).fault_tolerance(voters):
             message = f"The quorum needs all {format_count(len(voters), 'voter')}."
@@ -186,7 +195,9 @@ class RestartPlan:
         next_id = pending[0] if pending else ""
         critical = [problem for problem in self.problems if _needs_confirmation(problem, progress)]
         progress = msgspec.structs.replace(progress, problems=[])
-        if restarting:
+        if not self._are_members_known:
+            message = UNKNOWN_MEMBERS_MESSAGE
+        elif restarting:
             if self.is_automatic:
                 message = f"{_format_servers(restarting, 'is', 'are')} restarting."
             else:

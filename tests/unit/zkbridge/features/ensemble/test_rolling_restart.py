@@ -109,6 +109,17 @@ def test_restart_is_refused_until_the_members_are_known() -> None:
     assert list(progress(cluster).servers) == ["1", "2", "3"]
 
 
+def test_restart_waits_while_the_members_are_unknown() -> None:
+    cluster = start_external_restart()
+    members = cluster.members
+    cluster.use_provisional_ids()
+    cluster.poll_for(2, **UP)
+    assert (progress(cluster).ended_at, progress(cluster).can_restart_next) == (None, False)
+    cluster.members = members
+    cluster.poll_for(2, **UP)
+    assert (progress(cluster).next_server, progress(cluster).can_restart_next) == ("1", True)
+
+
 def test_every_failure_of_a_rolling_restart_has_its_recovery_and_none_is_a_problem() -> None:
     cluster = start_external_restart()
     for server in ("s1", "s3"):
