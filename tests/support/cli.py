@@ -158,7 +158,10 @@ class Command:
 
     def wait_for_output(self, text: str, timeout: float = TIMEOUT_SECONDS) -> None:
         wait_for(
-            f"the output contains {text!r}", lambda: text in self.output or self.process.poll() is not None, timeout
+            f"the output contains {text!r}",
+            lambda: text in self.output or self.process.poll() is not None,
+            timeout,
+            explain=lambda: self.output,
         )
         if text not in self.output:
             self._reader.join(timeout)  # The command has exited, but its last output may still be unread.

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Callable
+from datetime import UTC, datetime
 from typing import TypeVar
 
 from tests.support.timeouts import TIMEOUT_SECONDS
@@ -27,6 +28,18 @@ def wait_for(
         assert time.monotonic() < deadline, _describe_timeout(description, timeout, explain())
         sleep(interval_seconds)
     return result
+
+
+def take_time_ms() -> int:
+    """Return a Unix time that precedes the next write. The state at a time includes every write of that millisecond."""
+    at_ms = int(time.time() * 1000)
+    wait_for("the clock has advanced", lambda: time.time() * 1000 > at_ms + 2, interval_seconds=0.001)
+    return at_ms
+
+
+def take_iso_time() -> str:
+    """Like `take_time_ms`, in the format of ``--at``."""
+    return datetime.fromtimestamp(take_time_ms() / 1000, UTC).isoformat()
 
 
 async def wait_until(

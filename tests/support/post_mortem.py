@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -13,7 +12,7 @@ from kazoo.protocol.states import ZnodeStat
 from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 
 from tests.support.ensemble import RunningEnsemble
-from tests.support.polling import wait_for
+from tests.support.polling import take_time_ms
 from tests.support.zooscope import Zooscope
 
 # The server takes a snapshot and starts a new log after every 50 to 100 transactions.
@@ -123,9 +122,7 @@ def _take_checkpoint(client: KazooClient) -> Checkpoint:
     for path in paths:
         znodes[path] = client.get(path)
         paths += [f"{path}/{name}" for name in client.get_children(path)]
-    at_ms = int(time.time() * 1000)
-    wait_for("the next write has a later time", lambda: time.time() * 1000 > at_ms + 2)
-    return Checkpoint(at_ms, znodes)
+    return Checkpoint(take_time_ms(), znodes)
 
 
 @contextlib.contextmanager

@@ -23,7 +23,7 @@ from typing import Any
 from tests.integration.upgrades import formats, support
 from tests.support.cli import manage
 from tests.support.ensemble import RunningEnsemble
-from tests.support.polling import wait_for
+from tests.support.polling import take_time_ms, wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stored_state import dump_cells
 from tests.support.zooscope import Zooscope
@@ -61,7 +61,7 @@ def fill_stores(ensemble: RunningEnsemble, user: SignedInUser) -> dict[str, Any]
         wait_for_changes("/app", 1)
         client.create("/app/config", support.SMALL_VALUES[0])
         wait_for_changes("/app/config", 1)
-        first_value_at = time.time() * 1000
+        first_value_at = take_time_ms()
         client.set("/app/config", support.SMALL_VALUES[1])
         wait_for_changes("/app/config", 2)
         client.set("/app/config", support.LARGE_VALUE)

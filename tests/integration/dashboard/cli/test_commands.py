@@ -9,7 +9,6 @@ import shlex
 import signal
 import subprocess
 from collections.abc import Iterator
-from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
@@ -18,7 +17,7 @@ from kazoo.security import make_acl, make_digest_acl
 
 from tests.support.cli import CHECKOUT, ZOOSCOPE, Client, Command, manage
 from tests.support.ensemble import RunningEnsemble
-from tests.support.polling import wait_for
+from tests.support.polling import take_iso_time, wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 from tests.support.trees import create_children
 from tests.support.zooscope import Zooscope
@@ -64,10 +63,7 @@ def cli(
 def mark_time(cli: Client, path: str, changes: int) -> str:
     """Wait until a subtree has this many recorded changes, and return the time."""
     wait_for("the changes are recorded", lambda: len(list_changes(cli, f"{path} -r")) == changes)
-    marked = datetime.now(UTC)
-    # The history has a resolution of 1 ms, so the next write must not fall into the same millisecond.
-    wait_for("the clock has advanced", lambda: datetime.now(UTC) > marked + timedelta(milliseconds=2))
-    return marked.isoformat()
+    return take_iso_time()
 
 
 def list_changes(cli: Client, arguments: str) -> list[dict]:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
@@ -13,6 +12,7 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 
 from tests.support.cli import ZOOSCOPE, Client, Command
 from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import take_iso_time, wait_for
 from tests.support.recorded_acls import read_subtree, wait_for_acls
 from tests.support.zooscope import Zooscope
 
@@ -48,7 +48,7 @@ def test_example_of_the_readme_needs_no_restore_point_even_twice(cli: Client, zk
 
 def test_opened_acls_are_restored_only_by_choice(cli: Client, zk: KazooClient) -> None:
     original = read_subtree(zk, "/app")
-    restore = f"restore /app --at {datetime.now(UTC).isoformat()}"
+    restore = f"restore /app --at {take_iso_time()}"
     cli.text("acl set -r /app world:anyone:cdrwa -y")
     report = cli.json(f"{restore} --dry-run", 2)["report"]
     assert (report["counts"]["conflict"], "uncertain_acls" in report) == (ZNODE_COUNT, False)
@@ -60,7 +60,7 @@ def test_opened_acls_are_restored_only_by_choice(cli: Client, zk: KazooClient) -
 @pytest.mark.parametrize("names_time", [False, True])
 def test_opened_acl_of_one_leaf_is_noticed(cli: Client, zk: KazooClient, names_time: bool) -> None:
     original = read_subtree(zk, "/app")
-    moment = f"--at {datetime.now(UTC).isoformat()}"
+    moment = f"--at {take_iso_time()}"
     zk.set_acls("/app/99", OPEN_ACL_UNSAFE)
     if not names_time:
         (burst,) = cli.json("restore /app --dry-run", 2)["report"]["bursts"]
@@ -71,7 +71,7 @@ def test_opened_acl_of_one_leaf_is_noticed(cli: Client, zk: KazooClient, names_t
 
 @pytest.mark.parametrize("line", ["restore /app", "cp /app /app"])
 def test_counter_is_set_back_only_by_choice(cli: Client, zk: KazooClient, line: str) -> None:
-    moment = datetime.now(UTC).isoformat()
+    moment = take_iso_time()
     zk.delete("/app/1")
     zk.set("/app/2", b"advanced")
     cli.environment["TZ"] = "IST-5:30"
@@ -108,7 +108,7 @@ def test_terminal_asks_for_each_choice_and_offers_to_leave_out_a_conflict(cli: C
 
 def test_terminal_asks_about_secrets_wider_access_and_newer_znodes(cli: Client, zk: KazooClient) -> None:
     original = read_subtree(zk, "/app")
-    moment = datetime.now(UTC).isoformat()
+    moment = take_iso_time()
     zk.create("/app/new")
     zk.set("/app/2", b"wrong")
     zk.set_acls("/app/2", [make_digest_acl("app", "secret", read=True, write=True, admin=True)])
@@ -137,7 +137,7 @@ def test_deletion_is_refused_on_a_cluster_that_hides_paths(
     with Zooscope(tmp_path, *options, ZOOSCOPE_DIGEST="app:secret", ZOOSCOPE_HIDDEN="/elsewhere"):
         cli = Client(tmp_path)
         cli.wait_until_recording()
-        moment = datetime.now(UTC).isoformat()
+        moment = take_iso_time()
         zk.create("/app/new")
         refusal = cli.run(f"restore /app --at {moment} --delete -y")
     assert b"hides paths" in refusal.stderr
@@ -148,9 +148,12 @@ def test_user_is_the_author_of_only_their_own_changes(cli: Client, zk: KazooClie
     for number in range(1, 8):
         zk.set_acls(f"/app/{number}", OPEN_ACL_UNSAFE)
         cli.text(f"set /app/new-{number} value --create -y")
-        cli.text(f"acl get /app/{number}")
     cli.text("acl set /app/8 world:anyone:cdrwa -y")
     cli.text("rm /app/9 -y")
-    rows = [line.split("\t") for line in cli.text("history /app --recursive").splitlines()]
-    is_named = {path: author != "unknown" for _, kind, path, _, author, *_ in rows if kind in ("acl", "deleted")}
-    assert is_named == {f"/app/{number}": number >= 8 for number in range(1, 10)}
+
+    def read_is_named() -> dict[str, bool]:
+        rows = [line.split("\t") for line in cli.text("history /app --recursive").splitlines()]
+        return {path: author != "unknown" for _, kind, path, _, author, *_ in rows if kind in ("acl", "deleted")}
+
+    wait_for("the background check has noticed the other client's ACLs", lambda: len(read_is_named()) >= 9)
+    assert read_is_named() == {f"/app/{number}": number >= 8 for number in range(1, 10)}

@@ -7,7 +7,6 @@ import fcntl
 import json
 import re
 import shutil
-from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
@@ -17,17 +16,13 @@ from tests.integration.conftest import Factory
 from tests.integration.zkbridge.datadir.support import run_datadir
 from tests.support.cli import Client, Command
 from tests.support.ensemble import RunningEnsemble
-from tests.support.polling import wait_for
+from tests.support.polling import take_iso_time, wait_for
 from tests.support.recorded_acls import wait_for_acls
 from tests.support.zooscope import Zooscope
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
 
 SECRETS = {"/app/hidden": b"hidden-canary", "/app/redacted": b"redacted-canary" * 100}
-
-
-def format_now() -> str:
-    return datetime.now(UTC).isoformat()
 
 
 def wait_for_value(cli: Client, path: str, value: bytes) -> None:
@@ -72,7 +67,7 @@ def test_history_follows_a_restore_into_a_later_epoch(make_ensemble: Factory, tm
             client.create("/app/recreated", b"second")
             client.create("/app/new", b"lost")
         wait_for_value(cli, "/app/new", b"lost")
-        before = format_now()
+        before = take_iso_time()
         with ensemble.client(10) as client:  # The gap begins at the last recorded change.
             client.create("/last", b"lost")
         wait_for_value(cli, "/last", b"lost")
@@ -123,7 +118,7 @@ def test_wiped_server_that_overtakes_the_history_does_not_alter_its_past(
     with Zooscope(tmp_path, "--zookeeper", ensemble.hosts):
         write(b"padding", 100)
         wait_for_value(cli, "/", b"padding")
-        before = format_now()
+        before = take_iso_time()
         write(b"last", 1)
         wait_for_value(cli, "/", b"last")
     replace_data(ensemble, None)
@@ -154,7 +149,7 @@ def test_accepted_loss_can_be_opened_restored_and_purged(
                 client.create(path, value, makepath=True)
         wait_for_value(cli, "/app/redacted", SECRETS["/app/redacted"])
         wait_for_value(cli, "/app/lost", b"only copy")
-        before = format_now()
+        before = take_iso_time()
         if situation == "learner and a slow start":
             running.close()
             replace_data(ensemble, None)

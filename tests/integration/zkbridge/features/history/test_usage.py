@@ -14,7 +14,7 @@ import pytest
 
 from tests.support.ensemble import RunningEnsemble
 from tests.support.nodes import Nodes
-from tests.support.polling import wait_for
+from tests.support.polling import take_time_ms, wait_for
 from tests.support.signed_in_user import SignedInUser
 from tests.support.stack import Stack
 from tests.support.timeouts import TIMEOUT_SECONDS
@@ -67,9 +67,7 @@ def test_usage_session_activity_and_diff_match_the_writes(
             client.set("/beat", str(number).encode())
         member = client.create("/member", ephemeral=True)
         wait_for("the change is recorded", lambda: read_sessions(user, path="/member"))
-        before = time.time() * 1000
-        # The state at `before` includes all changes of that millisecond, so the session must end in a later one.
-        wait_for("the next millisecond begins", lambda: int(time.time() * 1000) > before)
+        before = take_time_ms()
     wait_for("the ephemeral is deleted", lambda: not ensemble_has(ensemble, member))
     usage = user.get("/api/usage?hours=1")
     subtrees = {subtree["path"]: subtree for subtree in usage["subtrees"]}
