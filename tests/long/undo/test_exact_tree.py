@@ -14,6 +14,7 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 from tests.support.busy_application import read_tree, run_application
 from tests.support.cli import Client
 from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import take_time_ms
 from tests.support.recorded_acls import wait_for_acls
 from tests.support.zooscope import Zooscope
 
@@ -82,7 +83,7 @@ def test_tree_equals_its_copy_and_loses_znodes_only_by_choice(tmp_path: Path, le
             for root in cases:
                 wait_for_acls(cli, f"{root}/config")
             copies = {root: read_tree(client, root) for root in cases}
-            started_ms = time.time() * 1000
+            started_ms = take_time_ms()
             with ThreadPoolExecutor(len(cases)) as executor:
                 list(executor.map(lambda root: cases[root](client, cli, root), cases))
 
