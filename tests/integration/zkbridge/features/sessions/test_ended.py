@@ -53,6 +53,9 @@ def test_ended_sessions_report_only_what_the_servers_reveal(
             return {item["name"]: item for item in user.get(path)[field] if item.get("name") in TRUE_CAUSES}
 
         wait_for("the tree is read", lambda: user.get("/api/overview")["cluster"]["connection"] == "live")
+        # Just after a start, the servers are known only by their addresses, and the learner is not connected yet.
+        user.wait_for_topic("ensemble", lambda value: value.get("leader") == ensemble.leader())
+        user.wait_for_topic("status", lambda status: status.get("has_transaction_stream", False) == learner)
         clients = {}
         for name in TRUE_CAUSES:
             command = [sys.executable, "-c", CLIENT, ensemble.hosts, name]
