@@ -11,12 +11,17 @@ from tests.support.ensemble import RunningEnsemble, connected
 from tests.support.on_call import OnCall, monitor
 from tests.support.polling import wait_for
 from tests.support.receiver import Receiver
+from tests.support.timeouts import TIMEOUT_SECONDS
 from zkbridge.lab.links import HOST
 from zkbridge.lab.servers import format_zoo_cfg
+from zkbridge.zookeeper.discovery import MAX_SAMPLES, REIDENTIFY_INTERVAL_SECONDS, SAMPLES_PER_IDENTIFICATION
 
 pytestmark = [pytest.mark.ensemble, pytest.mark.thorough]
 
 SPLIT = "separate-installations:ensemble"
+
+# An address that is sampled just as the two sides join looks like a load balancer, until newer samples replace those.
+SAMPLE_LIFETIME_SECONDS = MAX_SAMPLES / SAMPLES_PER_IDENTIFICATION * REIDENTIFY_INTERVAL_SECONDS
 
 
 def get_address(ensemble: RunningEnsemble, server: str) -> str:
@@ -75,7 +80,11 @@ def test_split_brain_stays_open_until_the_replicas_agree(make_ensemble: Factory,
             start_with_all_members(ensemble, server)
         ensemble.wait_until_serving()
         assert count_trees(ensemble) > 1
-        operator.wait_for_problem(SPLIT, lambda problem: problem.unconfirmed_reason)
+        wait_for(
+            "no address seems to lead elsewhere",
+            lambda: operator.wait_for_problem(SPLIT).unconfirmed_reason,
+            SAMPLE_LIFETIME_SECONDS + TIMEOUT_SECONDS,
+        )
         compare_replicas(operator)
         operator.wait_for_problem("replica-divergence:ensemble")
         assert operator.wait_for_problem(SPLIT).unconfirmed_reason
