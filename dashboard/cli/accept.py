@@ -7,7 +7,7 @@ from typing import BinaryIO
 
 import click
 
-from dashboard.cli import job_questions, jobs, options, transfer_options
+from dashboard.cli import downloads, job_questions, jobs, options, transfer_options
 from dashboard.cli.api import Api, Json
 from dashboard.cli.options import Znode
 from dashboard.cli.output import announce_cluster, note, write_result
@@ -99,7 +99,7 @@ def _export(znode: Znode, file: Path) -> Json:
     if file.exists():
         raise click.ClickException(f"{file} exists, and may hold an earlier state. Choose another name.")
     try:
-        return jobs.download_export(znode, file, before_loss=True)
+        return downloads.download_export(znode, file, before_loss=True)
     except click.ClickException as error:
         raise click.ClickException(
             f"{error.message} Nothing was accepted. To accept anyway, use --no-export."

@@ -1,9 +1,13 @@
 """Ask the questions in the report of a dry run. In a script, name the option that answers each: --yes does not."""
 
+import sys
+
 import click
 
+from dashboard.cli import options
 from dashboard.cli.api import Json
-from dashboard.cli.output import note
+from dashboard.cli.output import confirm, note
+from zkbridge.protocol.status import MANY_CHILDREN
 
 # The prompts for the questions that have only one answer.
 CONFIRMATIONS = {
@@ -44,3 +48,14 @@ def ask(question: Json) -> Json:
     if not click.confirm(CONFIRMATIONS[name], err=True):
         raise click.ClickException("Nothing was changed.")
     return {name: True}
+
+
+def ask_to_list_all(code: str | None, message: str) -> bool:
+    """Return whether a failure was the refusal of a long list, and the user has now consented. --yes is no consent."""
+    flags = options.get_flags()
+    if code != MANY_CHILDREN or flags.list_all or flags.yes or not sys.stdin.isatty():
+        return False
+    note(message)
+    confirm("List them now, and any other long list that this command meets?")
+    flags.list_all = True
+    return True

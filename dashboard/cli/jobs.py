@@ -1,12 +1,9 @@
 """Run and review background jobs, and the commands ``zooscope jobs``, ``diff``, ``cp`` and ``mv``."""
 
-import json
-import os
 import posixpath
 import re
 import signal
 import sys
-import tempfile
 import time
 from collections import Counter
 from collections.abc import Callable
@@ -17,14 +14,13 @@ from urllib.parse import quote
 
 import click
 
-from dashboard.cli import job_questions, options, restore_offers
+from dashboard.cli import downloads, job_questions, options, restore_offers
 from dashboard.cli.api import CLUSTER_URL_SUFFIX, Api, ApiError, Json
 from dashboard.cli.options import ExportFile, Location, Znode
 from dashboard.cli.output import (
     Table,
     announce_cluster,
     approve,
-    confirm,
     format_acl,
     format_time,
     format_zoned_time,
@@ -32,7 +28,6 @@ from dashboard.cli.output import (
     localize_times,
     note,
     read_permissions,
-    warn_if_stale,
     warn_if_user_cannot_restore,
     write_json,
     write_result,
@@ -40,13 +35,10 @@ from dashboard.cli.output import (
 from dashboard.cli.report_diffs import ReportDiffs
 from dashboard.cli.reporting import EXIT_PROBLEMS, Progress, escape
 from dashboard.cli.transfer_options import exclude_options, frequent_option, include_changed_option, transfer_options
-from dashboard.core.ages import format_age
 from dashboard.core.cli_command import LOCAL_CLI_COMMAND
 from dashboard.core.job_kinds import DELETION_KINDS
 from dashboard.jobs.interruption import format_interruption_hint
-from zkbridge import files
-from zkbridge.model.text import format_bytes, format_count, sanitize_name
-from zkbridge.protocol.status import MANY_CHILDREN
+from zkbridge.model.text import sanitize_name
 
 POLL_INTERVAL_SECONDS = 0.2
 MAX_PROGRESS_CHARS = 79
@@ -72,13 +64,8 @@ OBSTACLES = {
 
 UNDECIDED_OVERWRITE = "Some znodes differ. Use --existing overwrite to replace them, or --existing skip to keep them."
 
-INCOMPLETE = "The result is incomplete, because Zooscope cannot read some znodes or has no record of them."
-
 # Clearer names for some values of `dashboard.jobs.planner.Difference`.
 DETAIL_LABELS = {"secret": "acl-unknown", "withheld": "acl-withheld"}
-
-# The counts in an export's last line that make it incomplete.
-EXPORT_GAPS = {"omitted_count": "Unreadable znodes", "hidden_acls": "Hidden ACLs", "missing_acls": "Unknown ACLs"}
 
 ANY_LOCATION = Location(allows_file=True)
 
@@ -101,20 +88,9 @@ def run(api: Api, endpoint: str, parameters: Json, file: BinaryIO | None = None)
         return _run_once(api, endpoint, parameters, file)
     except JobError as error:
         problem = error.job.get("problem", {})
-        if parameters.get("dry_run_id") or not _ask_to_list_all(problem.get("code"), error.message):
+        if parameters.get("dry_run_id") or not job_questions.ask_to_list_all(problem.get("code"), error.message):
             raise
     return run(api, endpoint, parameters, file)
-
-
-def _ask_to_list_all(code: str | None, message: str) -> bool:
-    """Return whether a failure was the refusal of a long list, and the user has now consented. --yes is no consent."""
-    flags = options.get_flags()
-    if code != MANY_CHILDREN or flags.list_all or flags.yes or not sys.stdin.isatty():
-        return False
-    note(message)
-    confirm("List them now, and any other long list that this command meets?")
-    flags.list_all = True
-    return True
 
 
 def _run_once(api: Api, endpoint: str, parameters: Json, file: BinaryIO | None) -> Json:
@@ -294,7 +270,7 @@ def _review(
     if counts.get("refused"):
         raise click.ClickException("Some ACLs cannot be changed.")
     if job["report"].get("incomplete"):
-        raise click.ClickException(INCOMPLETE)
+        raise click.ClickException(downloads.INCOMPLETE)
 
 
 def _write_preview(dry_run: Json, diffs: ReportDiffs) -> None:
@@ -490,7 +466,7 @@ def diff(left: Znode, right: Znode | ExportFile | None, since: int | None, until
     if "unknown-acl" in statuses:
         raise click.ClickException("Some ACLs could not be compared. To compare only paths and data, add --no-acl.")
     if job["report"].get("incomplete"):
-        raise click.ClickException(INCOMPLETE)
+        raise click.ClickException(downloads.INCOMPLETE)
     return 0
 
 
@@ -535,7 +511,7 @@ def cp(
     live_rules = rules | {"existing": rules["existing"] or "overwrite", "parents": True, "delete_extra": delete or None}
     match source, destination:
         case Znode(), ExportFile(name) if not (delete or options.get_flags().dry_run):
-            _export(source, Path(name), at=at, acl=rules["acl"])
+            downloads.export(source, Path(name), at=at, acl=rules["acl"])
         case ExportFile(name), Znode(cluster, path) if at is None:
             with open(name, "rb") as file:
                 review_and_run(Api(cluster), "/import", {"path": path, **live_rules}, destination, file)
@@ -575,72 +551,3 @@ def mv(znode: Znode, destination: Znode, **rules: object) -> None:
     announce_cluster(znode.cluster)
     request = {"path": znode.path, "confirm": znode.path, "to": destination.path, "parents": True, **rules}
     review_and_run(Api(znode.cluster), "/move", request, destination)
-
-
-def _export(source: Znode, target: Path, **query: object) -> None:
-    # The last known state can lack values and ACLs, so it replaces a file only by request, even on a terminal.
-    allow_stale = options.get_flags().allow_stale if target.exists() else options.allows_stale()
-    trailer = download_export(source, target, allow_stale=allow_stale, **query)
-    write_result(trailer, f"Exported {format_count(trailer['znodes'], 'znode')} to {target}.")
-    if "omitted_count" in trailer:
-        raise click.ClickException(INCOMPLETE)
-
-
-def download_export(source: Znode, target: Path, **query: object) -> Json:
-    """Download an export to a private file, and return its last line.
-
-    An interrupted export leaves no file, and only a complete one replaces any.
-    """
-    if not os.access(target.parent, os.W_OK | os.X_OK):
-        raise click.ClickException(f"Cannot write {target}, because its directory is missing or not writable.")
-    if target.is_symlink():  # Such as /dev/stdout.
-        raise click.ClickException(f"{target} is a symbolic link, which the export would replace. Name a file.")
-    if target.exists() and not target.is_file():
-        raise click.ClickException(f"{target} is not a regular file.")
-    if target.exists() and not options.get_flags().yes:
-        confirm(f"Overwrite {target}?")
-    while True:
-        try:
-            return _download_once(source, target, list_all=options.get_flags().list_all or None, **query)
-        except ApiError as error:
-            if not _ask_to_list_all(error.code, error.message):
-                raise
-
-
-def _download_once(source: Znode, target: Path, **query: object) -> Json:
-    with (
-        Api(source.cluster).open("GET", "/export", path=source.path, inline_errors=True, **query) as response,
-        tempfile.TemporaryDirectory(prefix=".zooscope-", dir=target.parent) as directory,
-        Progress() as progress,
-    ):
-        stale_since = response.headers.get("Zooscope-Stale-Since")
-        if stale_since and query.get("before_loss"):
-            since_ms = float(stale_since)
-            note(f"The last known state is from {format_time(since_ms)}, {format_age(since_ms)} ago.")
-        else:
-            warn_if_stale(stale_since)
-        with tempfile.NamedTemporaryFile(dir=directory, delete=False) as file:
-            line = b""
-            for line in response:
-                if line.startswith(b'{"problem"'):
-                    problem = json.loads(line)["problem"]
-                    raise ApiError(problem["code"], f"Nothing was saved. {problem['message']}", problem.get("hint", ""))
-                file.write(line)
-                progress.show_line(f"Exported {format_bytes(file.tell())}")
-        if not line.startswith(b'{"end"') or not line.endswith(b"\n"):
-            raise click.ClickException("The export was interrupted. Nothing was saved.")
-        trailer = json.loads(line)
-        gaps = [
-            f"{label} that the export lacks: {trailer[key]:,}." for key, label in EXPORT_GAPS.items() if key in trailer
-        ]
-        for gap in gaps:
-            note(gap)
-        if "hidden_acls" in trailer:
-            note(
-                "Password digests are hidden on znodes where Zooscope lacks the ADMIN permission. Zooscope's own "
-                "digest is also hidden, unless you may export /."
-            )
-        if gaps and target.exists():
-            raise click.ClickException(f"The export is incomplete, so {target} was kept. Export to a new file instead.")
-        files.move(Path(file.name), target)
-    return dict(trailer)

@@ -16,7 +16,7 @@ import click
 import pytest
 
 from dashboard.cli.api import Api, Connection, Json, find_connection
-from dashboard.cli.jobs import download_export
+from dashboard.cli.downloads import download_export
 from dashboard.cli.main import zooscope
 from dashboard.cli.options import ExportFile, Znode, parse_time
 from dashboard.cli.output import Table
