@@ -48,12 +48,14 @@ async def authenticate(request: HttpRequest) -> SignedInUser:
         if not cluster_permissions.can_view:
             raise RequestError(permissions.no_access_error(cluster))
     if request.method not in SAFE_METHODS:
-        content_type = settings.UPLOADS.get(request.path_info, "application/json")
+        content_types = settings.UPLOADS.get(request.path_info, ("application/json",))
         has_body = request.headers.get("Content-Length", "0") not in ("", "0")
-        if has_body and request.content_type != content_type:
-            expected = {"application/json": "JSON", "application/zip": "a zip file"}.get(content_type, "an export")
+        if has_body and request.content_type not in content_types:
+            expected = {"application/json": "JSON", "application/zip": "a zip file"}.get(content_types[0], "an export")
             raise RequestError(
-                errors.make_error("bad-request", f"The body is not {expected}.", f"Send it as {content_type}.")
+                errors.make_error(
+                    "bad-request", f"The body is not {expected}.", f"Send it as {' or '.join(content_types)}."
+                )
             )
         if token is None:
             csrf.verify_request(request)

@@ -10,6 +10,7 @@ from django.utils.http import content_disposition_header
 from dashboard.accounts import permissions
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import actions
+from dashboard.api.point_in_time import At, find_position
 from dashboard.api.routing import File, Router
 from dashboard.api.schemas import ZIP, build_staleness_headers
 from dashboard.api.subtrees import SubtreeDownload, build_filename, open_download
@@ -25,17 +26,23 @@ router = Router("subtrees")
 
 
 @router.get("/download", summary="Download a subtree as a zip of files", response=File(ZIP))
-async def download(request: ApiRequest, path: ZnodePath, allow_stale: AllowStale = False) -> StreamingHttpResponse:
+async def download(
+    request: ApiRequest, path: ZnodePath, at: At = None, allow_stale: AllowStale = False
+) -> StreamingHttpResponse:
     """Requires `subtree.export`. Writes each znode to a file or a directory, like `solr zk downconfig`.
 
     With `allow_stale`, the zip can have the last known state. Znodes whose data is not cached are then omitted.
+    If the cluster has hidden paths, the response has the header `Zooscope-Partial: true`.
     """
     await permissions.check(request.auth, "subtree.export", validate_path(path))
-    subtree = await open_download(request, path, acl=False, allow_stale=allow_stale)
+    before = "" if at is None else await find_position(request, at)
+    subtree = await open_download(request, path, acl=False, allow_stale=allow_stale, before=before)
     _check_znode_count(subtree.znode_count or 0)
-    entry = await actions.open_audit_entry(request, "subtree.export", path, {"path": path, "format": "zip"})
+    parameters = {"path": path, "format": "zip"} | ({"before": before} if before else {})
+    entry = await actions.open_audit_entry(request, "subtree.export", path, parameters)
+    cluster = clusters.get_cluster(request)
     extension = ".zip" if subtree.stale_since is None else "-stale.zip"
-    filename = build_filename(clusters.get_cluster(request).name, path, datetime.now(UTC), extension)
+    filename = build_filename(cluster.name, path, datetime.now(UTC), extension)
     return StreamingHttpResponse(
         _stream_zip(subtree, entry),
         content_type=ZIP,
@@ -43,6 +50,7 @@ async def download(request: ApiRequest, path: ZnodePath, allow_stale: AllowStale
             "Content-Disposition": content_disposition_header(True, filename),
             "Content-Security-Policy": "sandbox; default-src 'none'",
             **build_staleness_headers(subtree.stale_since),
+            **({"Zooscope-Partial": "true"} if cluster.hidden else {}),
         },
     )
 

@@ -156,7 +156,7 @@ class Endpoint:
         self._needs_cluster = options.get("needs_cluster", method not in SAFE_METHODS)
         self._status = options.get("status", 200)
         self._response = options.get("response", hints["return"])
-        self._upload_type = settings.UPLOADS.get(path)
+        self._upload_types = settings.UPLOADS.get(path)
         self._path_names = frozenset(re.findall(r"(\w+)}", path))
         self._structs = {name: hints[name] for name in ("query", "body") if name in hints}
         arguments = [
@@ -211,7 +211,7 @@ class Endpoint:
             values = asdict(msgspec.convert(url_values, self._url_type, strict=False))
             if self._body_type is not None:
                 values |= asdict(msgspec.json.decode(request.body.decode() or "{}", type=self._body_type))
-            elif request.method not in SAFE_METHODS and not self._upload_type and request.body.strip() not in _NO_BODY:
+            elif request.method not in SAFE_METHODS and not self._upload_types and request.body.strip() not in _NO_BODY:
                 raise _bad_request("This endpoint does not accept a body.")
         except msgspec.ValidationError as error:
             raise _bad_request(f"The request is not valid: {str(error)[:MAX_ERROR_LENGTH]}.") from None
@@ -262,8 +262,9 @@ class Endpoint:
             "parameters": [self._describe_parameter(*item) for item in url_schema["properties"].items()],
             "responses": {self._status: success},
         }
-        if self._upload_type:
-            operation["requestBody"] = {"content": {self._upload_type: {"schema": _BINARY}}, "required": True}
+        if self._upload_types:
+            content = {content_type: {"schema": _BINARY} for content_type in self._upload_types}
+            operation["requestBody"] = {"content": content, "required": True}
         elif self._body_type is not None:
             is_required = any(field.required for field in msgspec.structs.fields(self._body_type))
             operation["requestBody"] = {

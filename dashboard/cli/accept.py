@@ -11,6 +11,7 @@ from dashboard.cli import downloads, job_questions, jobs, options, transfer_opti
 from dashboard.cli.api import Api, Json
 from dashboard.cli.options import Znode
 from dashboard.cli.output import announce_cluster, note, write_result
+from dashboard.cli.report_diffs import PREVIEW_ROWS
 from dashboard.core.cli_command import LOCAL_CLI_COMMAND
 from zkbridge.model.text import format_count, format_list
 from zkbridge.protocol import prefixes
@@ -125,7 +126,7 @@ def _restore(api: Api, znode: Znode, content: BinaryIO, command: str) -> None:
     for status, (parameter, question, choices) in _ACL_CHOICES.items():
         if not dry_run["report"]["counts"].get(status):
             continue
-        jobs.write_differences(dry_run, sys.stderr, jobs.PREVIEW_ROWS, only=status)
+        jobs.write_differences(dry_run, sys.stderr, PREVIEW_ROWS, only=status)
         if not is_interactive:
             note(jobs.OBSTACLES[status])
             continue

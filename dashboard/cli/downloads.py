@@ -1,4 +1,4 @@
-"""Save a subtree on this machine, for ``zooscope cp``."""
+"""Save a subtree as an export file."""
 
 import json
 import os
@@ -22,10 +22,13 @@ INCOMPLETE = "The result is incomplete, because Zooscope cannot read some znodes
 EXPORT_GAPS = {"omitted_count": "Unreadable znodes", "hidden_acls": "Hidden ACLs", "missing_acls": "Unknown ACLs"}
 
 
+def allows_stale(target: Path) -> bool:
+    """The last known state can lack values and ACLs, so it replaces a file only by request, even on a terminal."""
+    return options.get_flags().allow_stale if target.exists() else options.allows_stale()
+
+
 def export(source: Znode, target: Path, **query: object) -> None:
-    # The last known state can lack values and ACLs, so it replaces a file only by request, even on a terminal.
-    allow_stale = options.get_flags().allow_stale if target.exists() else options.allows_stale()
-    trailer = download_export(source, target, allow_stale=allow_stale, **query)
+    trailer = download_export(source, target, allow_stale=allows_stale(target), **query)
     write_result(trailer, f"Exported {format_count(trailer['znodes'], 'znode')} to {target}.")
     if "omitted_count" in trailer:
         raise click.ClickException(INCOMPLETE)
@@ -36,6 +39,17 @@ def download_export(source: Znode, target: Path, **query: object) -> Json:
 
     An interrupted export leaves no file, and only a complete one replaces any.
     """
+    confirm_target(target)
+    while True:
+        try:
+            return _download_once(source, target, list_all=options.get_flags().list_all or None, **query)
+        except ApiError as error:
+            if not job_questions.ask_to_list_all(error.code, error.message):
+                raise
+
+
+def confirm_target(target: Path) -> None:
+    """Raise an error unless a download may create or replace this file."""
     if not os.access(target.parent, os.W_OK | os.X_OK):
         raise click.ClickException(f"Cannot write {target}, because its directory is missing or not writable.")
     if target.is_symlink():  # Such as /dev/stdout.
@@ -44,12 +58,6 @@ def download_export(source: Znode, target: Path, **query: object) -> Json:
         raise click.ClickException(f"{target} is not a regular file.")
     if target.exists() and not options.get_flags().yes:
         confirm(f"Overwrite {target}?")
-    while True:
-        try:
-            return _download_once(source, target, list_all=options.get_flags().list_all or None, **query)
-        except ApiError as error:
-            if not job_questions.ask_to_list_all(error.code, error.message):
-                raise
 
 
 def _download_once(source: Znode, target: Path, **query: object) -> Json:

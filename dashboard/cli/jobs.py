@@ -8,7 +8,6 @@ import time
 from collections import Counter
 from collections.abc import Callable
 from functools import partial
-from pathlib import Path
 from typing import BinaryIO, TextIO
 from urllib.parse import quote
 
@@ -16,7 +15,7 @@ import click
 
 from dashboard.cli import downloads, job_questions, options, restore_offers
 from dashboard.cli.api import CLUSTER_URL_SUFFIX, Api, ApiError, Json
-from dashboard.cli.options import ExportFile, Location, Znode
+from dashboard.cli.options import LocalFile, Location, Znode
 from dashboard.cli.output import (
     Table,
     announce_cluster,
@@ -32,7 +31,7 @@ from dashboard.cli.output import (
     write_json,
     write_result,
 )
-from dashboard.cli.report_diffs import ReportDiffs
+from dashboard.cli.report_diffs import PREVIEW_ROWS, ReportDiffs
 from dashboard.cli.reporting import EXIT_PROBLEMS, Progress, escape
 from dashboard.cli.transfer_options import exclude_options, frequent_option, include_changed_option, transfer_options
 from dashboard.core.cli_command import LOCAL_CLI_COMMAND
@@ -40,11 +39,10 @@ from dashboard.core.job_kinds import DELETION_KINDS
 from dashboard.jobs.interruption import format_interruption_hint
 from zkbridge.model.text import sanitize_name
 
-POLL_INTERVAL_SECONDS = 0.2
+# A job is polled after a fifth of the time that it has taken so far, within these limits.
+MIN_POLL_INTERVAL_SECONDS = 0.02
+MAX_POLL_INTERVAL_SECONDS = 0.2
 MAX_PROGRESS_CHARS = 79
-
-# The number of znodes of each status that are listed before a confirmation, or after a failure.
-PREVIEW_ROWS = 20
 
 # The statuses in the report of a dry run that stand for a write.
 WRITE_STATUSES = ("create", "overwrite", "delete")
@@ -66,6 +64,17 @@ UNDECIDED_OVERWRITE = "Some znodes differ. Use --existing overwrite to replace t
 
 # Clearer names for some values of `dashboard.jobs.planner.Difference`.
 DETAIL_LABELS = {"secret": "acl-unknown", "withheld": "acl-withheld"}
+
+# The options of `cp` that are parameters of an upload.
+UPLOAD_RULES = (
+    "delete_extra",
+    "fallback_acl",
+    "exclude",
+    "exclude_znodes",
+    "ignore_unmatched",
+    "counters",
+    "clients_stopped",
+)
 
 ANY_LOCATION = Location(allows_file=True)
 
@@ -108,9 +117,11 @@ def _run_once(api: Api, endpoint: str, parameters: Json, file: BinaryIO | None) 
     job: Json = {}
     try:
         job = api.send("POST", f"/jobs{endpoint}", file or parameters, **(parameters if file else {}))["job"]
+        started_at = time.monotonic()
         with Progress() as progress:
             while job["state"] == "running":
-                time.sleep(POLL_INTERVAL_SECONDS)
+                elapsed_seconds = time.monotonic() - started_at
+                time.sleep(min(max(elapsed_seconds / 5, MIN_POLL_INTERVAL_SECONDS), MAX_POLL_INTERVAL_SECONDS))
                 job = _poll(api, job, cancel=bool(interrupts) and not job["canceling"])
                 if job["state"] == "running":
                     progress.show_line("Canceling" if interrupts else sanitize_name(job["message"], MAX_PROGRESS_CHARS))
@@ -238,7 +249,9 @@ def _review(
         obstacles[0] = UNDECIDED_OVERWRITE
     is_delete_refused = "delete_refusal" in dry_run["report"] and dry_run["parameters"]["delete_extra"]
     obstacle = plan.get("obstacle")
-    if obstacle and obstacle["code"] != "needs-choice" and (is_delete_refused or not obstacles):
+    # An upload lacks the options that `OBSTACLES` name.
+    is_advice_wrong = is_delete_refused or dry_run["kind"] == "subtree.upload"
+    if obstacle and obstacle["code"] != "needs-choice" and (is_advice_wrong or not obstacles):
         obstacles = [obstacle["message"], obstacle.get("hint", "")]
     obstacles += map(job_questions.format_advice, job_questions.list_open(dry_run))
     if flags.dry_run or not (obstacles or has_writes):
@@ -361,9 +374,12 @@ def list_jobs() -> None:
     records_acls=True,
 )
 @click.argument("job_id", metavar="ID")
-@click.option("--file", type=click.File("rb"), metavar="FILE", help="For an import: the file of the dry run.")
-def apply_job(job_id: str, file: BinaryIO | None) -> None:
+@click.option(
+    "--file", "name", type=click.Path(), metavar="FILE", help="For an import: the file or directory of the dry run."
+)
+def apply_job(job_id: str, name: str | None) -> None:
     """Show the report of your finished dry run, and apply it."""
+    file = _open_source(LocalFile(name)) if name else None
     api = Api(options.get_flags().cluster)
     announce_cluster(api.cluster)
     dry_run = api.get(f"/jobs/{quote(job_id, safe='')}")["job"]
@@ -434,11 +450,11 @@ jobs = click.Group(
 @options.since
 @options.until
 @click.option("--acl/--no-acl", default=True, help="Compare ACLs too (the default).")
-def diff(left: Znode, right: Znode | ExportFile | None, since: int | None, until: int | None, acl: bool) -> int:
+def diff(left: Znode, right: Znode | LocalFile | None, since: int | None, until: int | None, acl: bool) -> int:
     """Compare the subtree LEFT with RIGHT, or with its own state at --since.
 
-    LEFT is /PATH or CLUSTER:/PATH. RIGHT can also be file:NAME. The exit status is 0 if there are no differences, 1 if
-    there are, and 2 if that is unknown.
+    LEFT is /PATH or CLUSTER:/PATH. RIGHT can also be an export, a zip or a directory: file:NAME. The exit status is 0
+    if there are no differences, 1 if there are, and 2 if that is unknown.
     """
     if (right is None) == (since is None) or (right and until is not None):
         raise click.UsageError("Specify either RIGHT, or --since and optionally --until.")
@@ -451,9 +467,9 @@ def diff(left: Znode, right: Znode | ExportFile | None, since: int | None, until
         job = run(api, "/diff", {"left": left.path, "right": right.path, "cluster": right_cluster, **rules})
         _write_report(job, ReportDiffs(api, job, cluster=right_cluster))
     elif right:
-        with open(right.name, "rb") as file:
-            job = run(api, "/diff-file", {"path": left.path, **rules}, file)
-            _write_report(job, ReportDiffs(api, job, file))
+        file = _open_source(right)
+        job = run(api, "/diff-file", {"path": left.path, **rules}, file)
+        _write_report(job, ReportDiffs(api, job, file))
     else:
         period = {"from": since, "to": time.time() * 1000 if until is None else until}
         job = run(api, "/diff-history", {"path": left.path, "acl": acl, **period})
@@ -476,14 +492,14 @@ def diff(left: Znode, right: Znode | ExportFile | None, since: int | None, until
 @click.argument("source", type=ANY_LOCATION)
 @click.argument("destination", type=ANY_LOCATION)
 @options.at
-@click.option("--delete", is_flag=True, help="Delete the znodes that exist only at the destination.")
+@click.option("--delete", is_flag=True, help="Delete the znodes or files that exist only at the destination.")
 @click.option("--include-changes", is_flag=True, help="Also copy what changes at the source after the dry run.")
 @exclude_options
 @frequent_option
 @transfer_options("overwrite, but with --at, ask")
 def cp(
-    source: Znode | ExportFile,
-    destination: Znode | ExportFile,
+    source: Znode | LocalFile,
+    destination: Znode | LocalFile,
     at: int | None,
     delete: bool,
     include_changes: bool,
@@ -491,15 +507,15 @@ def cp(
 ) -> None:
     """Copy the subtree SOURCE, so that DESTINATION becomes its root.
 
-    Each is /PATH, CLUSTER:/PATH, or an export file: file:NAME.
+    Each is /PATH, CLUSTER:/PATH, or an export, a zip or a directory: file:NAME. End a new directory with a slash.
     """
     if include_changes and not (isinstance(source, Znode) and isinstance(destination, Znode) and at is None):
         raise click.UsageError("--include-changes does not apply to a file, or with --at.")
-    if options.get_flags().allow_stale and not isinstance(destination, ExportFile):
+    if options.get_flags().allow_stale and not isinstance(destination, LocalFile):
         raise click.UsageError("--allow-stale needs a file as the destination.")
-    if rules["exclude_frequent"] is not None and (at is None or isinstance(destination, ExportFile)):
+    if rules["exclude_frequent"] is not None and (at is None or isinstance(destination, LocalFile)):
         raise click.UsageError("--exclude-frequent and --include-frequent need --at, and a znode as the destination.")
-    if (rules["exclude"] or rules["exclude_znodes"]) and isinstance(destination, ExportFile):
+    if (rules["exclude"] or rules["exclude_znodes"]) and isinstance(destination, LocalFile):
         raise click.UsageError("--exclude needs a znode as the destination.")
     if isinstance(source, Znode):
         source = source.resolve()
@@ -510,11 +526,10 @@ def cp(
             warn_if_user_cannot_restore(Api(destination.cluster), destination.path)
     live_rules = rules | {"existing": rules["existing"] or "overwrite", "parents": True, "delete_extra": delete or None}
     match source, destination:
-        case Znode(), ExportFile(name) if not (delete or options.get_flags().dry_run):
-            downloads.export(source, Path(name), at=at, acl=rules["acl"])
-        case ExportFile(name), Znode(cluster, path) if at is None:
-            with open(name, "rb") as file:
-                review_and_run(Api(cluster), "/import", {"path": path, **live_rules}, destination, file)
+        case Znode(), LocalFile():
+            _copy_to_file(source, destination, at, rules, delete=delete)
+        case LocalFile(), Znode() if at is None:
+            _copy_from_file(source, destination, live_rules)
         case Znode(cluster, path), Znode(other_cluster, to) if at is None:
             if cluster and not other_cluster:
                 raise click.UsageError("Name the cluster of DESTINATION too.")
@@ -534,8 +549,51 @@ def cp(
         case _:
             raise click.UsageError(
                 "At most one side can be a file. --at copies from a cluster to a file or to the same cluster, without "
-                "--delete. --delete and --dry-run need a znode as the destination."
+                "--delete."
             )
+
+
+def _open_source(source: LocalFile) -> BinaryIO:
+    """Open a file or a directory until the command ends."""
+    from dashboard.cli import local_files  # It would slow down the start of every command.
+
+    return click.get_current_context().with_resource(local_files.open_source(source))
+
+
+def _copy_from_file(source: LocalFile, destination: Znode, rules: Json) -> None:
+    from dashboard.jobs.zip_format import starts_like_zip
+
+    file = _open_source(source)
+    endpoint = "/import"
+    if starts_like_zip(file):
+        _reject_rules(rules)
+        endpoint = "/upload"
+        rules = {name: rules[name] for name in UPLOAD_RULES}
+    review_and_run(Api(destination.cluster), endpoint, {"path": destination.path, **rules}, destination, file)
+
+
+def _copy_to_file(source: Znode, destination: LocalFile, at: int | None, rules: Json, *, delete: bool) -> None:
+    from dashboard.cli import directories, local_files
+
+    if destination.is_directory:
+        _reject_rules(rules)
+        directories.save_directory(source, destination.path, at, delete=delete)
+    elif delete or options.get_flags().dry_run:
+        raise click.UsageError(
+            "--delete and --dry-run need a znode or a directory as the destination. End a new directory with a slash."
+        )
+    elif local_files.is_zip(destination):
+        _reject_rules(rules)
+        directories.save_zip(source, destination.path, at)
+    else:
+        downloads.export(source, destination.path, at=at, acl=rules["acl"])
+
+
+def _reject_rules(rules: Json) -> None:
+    """Raise an error for an option that a copy from or to plain files would ignore."""
+    for name, usual in (("existing", "overwrite"), ("existing_acls", "keep"), ("ephemerals", "skip")):
+        if rules[name] not in (None, usual):
+            raise click.UsageError(f"--{name.replace('_', '-')} {rules[name]} does not apply to a directory or a zip.")
 
 
 @options.command(

@@ -11,6 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
+from pathlib import Path
 from typing import Any, NamedTuple, cast
 
 import click
@@ -138,11 +139,21 @@ class Znode(NamedTuple):
         return self._replace(cluster=self.cluster and Api(self.cluster).cluster)
 
 
-class ExportFile(NamedTuple):
+class LocalFile(NamedTuple):
+    """An export, a zip or a directory on this machine, which need not exist."""
+
     name: str
 
+    @property
+    def path(self) -> Path:
+        return Path(self.name).expanduser()  # A shell does not expand the tilde in file:~/name.
 
-class Location(click.ParamType[Znode | ExportFile]):
+    @property
+    def is_directory(self) -> bool:
+        return self.name.endswith("/") or self.path.is_dir()
+
+
+class Location(click.ParamType[Znode | LocalFile]):
     """Parse ``[CLUSTER:]/PATH``, and optionally ``file:NAME``. The cluster defaults to that of ``--cluster``.
 
     A trailing slash is removed, unless the command's eager option ``--sequential`` makes it the prefix of a name.
@@ -154,9 +165,11 @@ class Location(click.ParamType[Znode | ExportFile]):
     def __init__(self, *, allows_file: bool = False) -> None:
         self._allows_file = allows_file
 
-    def convert(self, value: str, param: click.Parameter | None, ctx: click.Context | None) -> Znode | ExportFile:
+    def convert(self, value: str, param: click.Parameter | None, ctx: click.Context | None) -> Znode | LocalFile:
         if self._allows_file and value.startswith("file:"):
-            return ExportFile(value.removeprefix("file:"))
+            if value in ("file:", "file:/"):
+                self.fail(f"{value!r} has no name. Is a variable unset?", param, ctx)
+            return LocalFile(value.removeprefix("file:"))
         match = re.fullmatch(r"(?:([\w.-]+):)?(/.*)", value, re.DOTALL)
         if match is None:
             forms = "/PATH, CLUSTER:/PATH or file:NAME" if self._allows_file else "/PATH or CLUSTER:/PATH"

@@ -6,7 +6,7 @@ import gzip
 import hashlib
 import os
 import zlib
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from itertools import groupby
 from typing import BinaryIO, TextIO
 
@@ -17,6 +17,9 @@ from dashboard.cli.options import get_flags
 from dashboard.cli.output import diff_values, format_acl, is_json, write
 from dashboard.core.job_kinds import DIFF_KINDS, TRANSFER_KINDS
 from zkbridge.model.text import format_count
+
+# The number of znodes of each status that are listed before a confirmation, or after a failure.
+PREVIEW_ROWS = 20
 
 # What a terminal gets without --diff.
 MAX_VALUES = 10
@@ -29,6 +32,18 @@ LEADING_CONTEXT_CHARS = 40
 _UNCOMPARED_STATUSES = ("skip", "extra", "keep", "refused", "unknown-acl")
 
 _NOT_IN_FILE = {"missing_reason": "it can be shown only from the same file, in Zooscope's export format"}
+
+
+def shows_preview(output: TextIO) -> bool:
+    return output.isatty() and not (get_flags().yes or is_json())
+
+
+def write_preview(diffs: Iterable[list[str]], total: int, output: TextIO) -> None:
+    """Print the start of each of the first `MAX_VALUES` diffs, out of ``total``."""
+    for lines in filter(None, diffs):
+        write(*_shorten(lines), file=output)
+    if (count := total - MAX_VALUES) > 0:
+        write(f"(For the diffs of {format_count(count, 'more znode')}, add --diff.)", file=output)
 
 
 class ReportDiffs:
@@ -55,12 +70,9 @@ class ReportDiffs:
         if flags.diff:
             for lines in self._format_new(self._list_rows()):
                 write(*lines, file=output)
-        elif output.isatty() and not (flags.yes or is_json()):
+        elif shows_preview(output):
             changed = {index: row for index, row in self._list_rows().items() if {"data", "acl"} & set(_details(row))}
-            for lines in self._format_new(dict(list(changed.items())[:MAX_VALUES])):
-                write(*_shorten(lines), file=output)
-            if (count := len(changed) - MAX_VALUES) > 0:
-                write(f"(For the diffs of {format_count(count, 'more znode')}, add --diff.)", file=output)
+            write_preview(self._format_new(dict(list(changed.items())[:MAX_VALUES])), len(changed), output)
 
     def add_to_rows(self) -> None:
         """With ``--diff``, give each row the field "diff", as ``zooscope history`` does."""
@@ -128,11 +140,14 @@ class ReportDiffs:
         from dashboard.core.acl import mask_digest
         from dashboard.jobs.export_format import MAX_LINE_BYTES, ExportReader, InvalidExportError
         from dashboard.jobs.subtree import is_unknown_acl
+        from dashboard.jobs.zip_format import ZipReader, starts_like_zip
 
         file.seek(0)
         if hashlib.file_digest(file, "sha256").hexdigest() != self._job["parameters"]["sha256"]:  # type: ignore[arg-type]
             return {}
-        file.seek(0)
+        if starts_like_zip(file):
+            reader = ZipReader(file, self._job["parameters"].get("directory", ""))
+            return {path: {"data": base64.b64encode(reader.read(path).data or b"")} for path in paths if path in reader}
         is_compressed = file.read(2) == b"\x1f\x8b"
         file.seek(0)
         content = gzip.GzipFile(fileobj=file) if is_compressed else file
@@ -157,7 +172,7 @@ def _details(row: Json) -> list[str]:
 def _label(side: Json) -> str:
     if not side["exists"]:
         return "/dev/null"
-    return {"history": f"{side['path']} (history)", "file": "(file)"}.get(side["source"], str(side["path"]))
+    return str(side["path"]) if side["source"] == "live" else f"{side['path']} ({side['source']})".lstrip()
 
 
 def _shorten(lines: list[str]) -> list[str]:

@@ -11,7 +11,7 @@ A *transfer* is any job that writes the znodes of a source to a destination: a c
 Each compares both sides through `transfer_steps`, lets the `planner` decide about each znode, and has a
 `transfer_dry_run` and a `transfer_run`. What sets one kind apart from a copy is in its `transfer_policy`.
 
-The jobs are implemented in `delete`, `filtered_delete`, `transfer`, `restore`, `undo`, `upload`, `move`, `acls` and
-`compare`. `sources` reads their input. The file formats are implemented in `export_format`, `other_formats` and
-`zip_format`.
+The jobs are implemented in `delete`, `filtered_delete`, `transfer`, `restore`, `undo`, `upload`, `move`, `acls`,
+`compare` and `directory_diff`. `sources` reads their input. The file formats are implemented in `export_format`,
+`other_formats` and `zip_format`.
 """

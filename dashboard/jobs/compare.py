@@ -87,19 +87,21 @@ class SubtreeDiff:
     async def run(self) -> Outcome:
         report = self._report
         side_exists = {"left": False, "right": False}
+        pair_count = 0
         async for left, right in merge_by_path(self._left.items(), self._right.items()):
             side_exists["left"] |= left is not None
             side_exists["right"] |= right is not None
             self._compare_pair(left, right)
             self._context.done = report.total
-            if report.total % PROGRESS_INTERVAL_ZNODES == 0:
+            pair_count += 1
+            if pair_count % PROGRESS_INTERVAL_ZNODES == 0:
                 self._context.raise_if_canceled()
                 self._context.message = self.format_progress()
         for side, exists in side_exists.items():
             if not exists:
                 raise JobFailedError(ErrorInfo("no-znode", f"The subtree {self._places[side]} does not exist."))
         self._context.total = report.total
-        report.fields.warnings += self._right.warnings
+        report.fields.warnings += self._list_warnings()
         message = self._format_summary()
         if stale_since := self._context.client.stale_since:
             message += f" The ensemble is unavailable, so this is its last known state, from {format_utc(stale_since)}."
@@ -115,6 +117,9 @@ class SubtreeDiff:
         if self._acl and not self._compares_acls:
             message += " The file has no ACLs, so none were compared."
         return Outcome("done", message, report=report.serialize(*DIFF_STATUSES))
+
+    def _list_warnings(self) -> list[str]:
+        return list(self._right.warnings)
 
     @property
     def _compares_acls(self) -> bool:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from codecs import BOM_UTF8
 from collections.abc import Iterable, Iterator, Sequence
 from hashlib import sha256
 from typing import Annotated, Literal, TypeVar
@@ -28,10 +29,13 @@ MAX_MTIME_MS = 10**14
 
 NO_ACL = msgspec.Raw(b"null")
 
+NO_ZNODES = "the file has no znodes."
+
 T = TypeVar("T")
 
 _CONTROL_CHARACTERS = re.compile(rb"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]")
-_TRAILER_START = re.compile(rb'\s*\{\s*"end"')
+# Inside a JSON string, a quotation mark follows a backslash, so this matches only a key.
+_TRAILER_KEY = re.compile(rb'[{,]\s*"end"\s*:')
 
 
 class InvalidExportError(ValueError):
@@ -189,10 +193,13 @@ class ExportReader:
 
     def __iter__(self) -> Iterator[ZnodeItem]:
         previous_path: str | None = None
-        for count, text in enumerate(self._lines):
+        count = 0
+        for text in self._lines:
             self._line_number += 1
             self._check_line_length(text)
-            if _TRAILER_START.match(text):
+            if text.isspace():
+                continue
+            if b'"end"' in text and _TRAILER_KEY.search(text):
                 self._check_trailer(
                     _decode_line(export_2.convert_line(text), _trailer_decoder, self._line_number), count
                 )
@@ -200,21 +207,28 @@ class ExportReader:
             znode_line = _decode_line(export_2.convert_line(text), _line_decoder, self._line_number)
             self._check_order(znode_line.path, previous_path)
             previous_path = znode_line.path
-            self._digest.update(text)
+            count += 1
+            self._add_to_digest(text)
             yield self._parse_znode(znode_line)
         raise InvalidExportError(self._line_number + 1, 'the file is truncated: the trailer, {"end": …}, is missing.')
 
     def _read_header(self) -> Header:
-        text = next(self._lines, b"")
+        text = next(self._lines, b"").removeprefix(BOM_UTF8)
         self._check_line_length(text)
+        if text.strip() == b"{":
+            raise InvalidExportError(self._line_number, "each object must be on one line. With jq, add -c.")
         header = _decode_line(text, _header_decoder, self._line_number)
         if not 1 <= header.format <= FORMAT_VERSION:
             raise InvalidExportError(
                 self._line_number,
                 f"format {header.format} is not supported. Zooscope reads formats 1 to {FORMAT_VERSION}.",
             )
-        self._digest.update(text)
+        self._add_to_digest(text)
         return header
+
+    def _add_to_digest(self, text: bytes) -> None:
+        """Ignore the white space around a line, such as the carriage return that Git adds on Windows."""
+        self._digest.update(text.strip() + b"\n")
 
     def _check_line_length(self, text: bytes) -> None:
         if len(text) > MAX_LINE_BYTES:
@@ -293,6 +307,8 @@ class ExportReader:
             raise InvalidExportError(
                 self._line_number, f"the trailer declares {trailer.znodes:,} znodes, but the file has {count:,}."
             )
+        if not count:
+            raise InvalidExportError(self._line_number, NO_ZNODES)
         if trailer.sha256 and trailer.sha256 != self._digest.hexdigest():
             message = "checksum mismatch. If you edited the file, remove sha256 from this line."
             raise InvalidExportError(self._line_number, message)

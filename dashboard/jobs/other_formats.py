@@ -12,9 +12,9 @@ from typing import Literal, NamedTuple
 
 import msgspec
 
-from dashboard.jobs.export_format import InvalidExportError, check_data_length, check_relative_path
+from dashboard.jobs.export_format import NO_ZNODES, InvalidExportError, check_data_length, check_relative_path
 from dashboard.jobs.new_acls import Tally
-from dashboard.jobs.subtree import ZnodeItem, join_path, parent_of, sort_key
+from dashboard.jobs.subtree import ZnodeItem, join_path, name_of, parent_of, sort_key
 from zkbridge.protocol.editing import AclEntry
 
 # These limits are needed because the whole decompressed file is held in memory for sorting. They also guard against
@@ -75,6 +75,8 @@ class ZnodeCollector(dict[str, ZnodeItem]):
 
     def sorted_with_ancestors(self) -> list[ZnodeItem]:
         """Add the missing ancestors and return all znodes, parents first."""
+        if not self:
+            raise InvalidExportError(1, NO_ZNODES)
         for path in list(self):
             while path:
                 path = parent_of(path)
@@ -105,6 +107,20 @@ def parse(first_line: bytes, lines: Iterable[bytes]) -> ForeignExport | None:
     if start in (b"#", b"/", b"-"):
         return _parse_zkui(lines)
     return None
+
+
+def check_destination(export: ForeignExport, destination: str) -> list[str]:
+    """Return a warning if the file seems to contain the znode ``destination`` itself, rather than its children."""
+    if destination in ("", "/"):
+        return []
+    paths = {item.path for item in export.items}
+    for root, path in (("/", destination[1:]), (parent_of(destination) or "/", name_of(destination))):
+        if path in paths:
+            return [
+                f"The file's /{path} corresponds to {join_path(destination, path)}. If it is meant to be "
+                f"{destination}, use {root} as the path instead."
+            ]
+    return []
 
 
 def _parse_zkui(lines: Iterable[bytes]) -> ForeignExport:
@@ -172,7 +188,9 @@ def _parse_zoonavigator(lines: Iterable[bytes]) -> list[ZnodeItem]:
     content = b"".join(_limit_size(lines))
     try:
         trees = msgspec.json.decode(content, type=list[_Tree])
-    except (ValueError, RecursionError) as error:
+    except RecursionError:
+        raise InvalidExportError(1, "its znodes are nested too deeply. Export and import them in parts.") from None
+    except ValueError as error:
         raise InvalidExportError(1, f"invalid ZooNavigator export: {error}.") from None
     znodes = ZnodeCollector()
     pending = [("", tree) for tree in trees]

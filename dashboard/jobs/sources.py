@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import gzip
 import zlib
-from codecs import BOM_UTF8
+from codecs import BOM_UTF8, BOM_UTF16_LE
 from collections.abc import AsyncGenerator, AsyncIterator, Iterator, Sequence
 from contextlib import aclosing, suppress
 from datetime import UTC, datetime
@@ -17,8 +17,8 @@ from msgspec.structs import replace
 
 from dashboard.jobs import other_formats
 from dashboard.jobs.context import BridgeClient, JobFailedError
-from dashboard.jobs.export_format import MAX_LINE_BYTES, ExportReader, InvalidExportError
-from dashboard.jobs.subtree import ZnodeItem, join_path, withhold_digests
+from dashboard.jobs.export_format import MAX_LINE_BYTES, NO_ZNODES, ExportReader, InvalidExportError
+from dashboard.jobs.subtree import ZnodeItem, is_below, join_path, relative_path, withhold_digests
 from zkbridge.protocol.base import ErrorInfo
 
 # A file is parsed in a thread, in batches of this many znodes or about this many bytes.
@@ -72,17 +72,17 @@ class Source(Protocol):
 class LiveSource:
     """The current state of a subtree. ``is_partial`` says whether its cluster hides any znodes."""
 
-    acl = True
     warnings = ()
     hidden_acl_reason = "password digests are hidden from Zooscope"
 
-    def __init__(self, client: BridgeClient, path: str, *, is_partial: bool = False) -> None:
+    def __init__(self, client: BridgeClient, path: str, *, is_partial: bool = False, acl: bool = True) -> None:
+        self.acl = acl
         self.client = client
         self.path = path
         self.is_partial = is_partial
 
     def items(self) -> AsyncIterator[ZnodeItem]:
-        return self.client.iterate_items(self.path)
+        return self.client.iterate_items(self.path, acl=self.acl)
 
     def close(self) -> None:
         pass
@@ -92,7 +92,7 @@ class ExportableSource(LiveSource):
     """A subtree with only the digests that the user may export, for a diff or a copy to another cluster."""
 
     async def items(self) -> AsyncIterator[ZnodeItem]:
-        async for items, _ in self.client.iterate_pages(self.path):
+        async for items, _ in self.client.iterate_pages(self.path, acl=self.acl):
             withheld = await self.client.list_withheld_digests()
             for item in items:
                 yield withhold_digests(item, withheld)
@@ -149,14 +149,20 @@ class FileSource:
 
     Iteration raises `JobFailedError` if the file is invalid.
 
+    Args:
+        destination: The znode that the file is compared with or written to, if that is known.
+        directory: Read only the subtree at this path, which is relative to the root of the file.
+
     Attributes:
         stale_since: If the file holds a last known state, when that was current, in Unix ms. Valid after iterating.
     """
 
     hidden_acl_reason = "the file lacks it or its password digests"
 
-    def __init__(self, file: BinaryIO, *, acl: bool) -> None:
+    def __init__(self, file: BinaryIO, *, acl: bool, destination: str = "", directory: str = "") -> None:
         self._file = file
+        self._destination = destination
+        self._directory = directory.strip("/")
         self.acl = acl
         # Only Zooscope's own format says that a file is complete.
         self.is_partial = True
@@ -180,7 +186,10 @@ class FileSource:
             items = await asyncio.to_thread(self._open_items)
             while batch := await asyncio.to_thread(self._read_batch, items):
                 for item in batch:
-                    yield item
+                    if not self._directory:
+                        yield item
+                    elif item.path == self._directory or is_below(item.path, self._directory):
+                        yield replace(item, path=relative_path(item.path, self._directory))
         except InvalidExportError as error:
             error_info = ErrorInfo("bad-request", f"Invalid export file. {error}", KNOWN_FORMATS_HINT)
             raise JobFailedError(error_info) from None
@@ -201,10 +210,18 @@ class FileSource:
         while first_line.isspace() and blank_count < MAX_LEADING_BLANK_LINES:
             first_line = next(lines, b"").removeprefix(BOM_UTF8)
             blank_count += 1
+        if not first_line:
+            raise InvalidExportError(1, NO_ZNODES)
+        if first_line.startswith(BOM_UTF16_LE):  # Windows PowerShell's > writes this.
+            raise InvalidExportError(1, "the file is in UTF-16. Save it as UTF-8.")
+        if not first_line.endswith(b"\n") and b"\r" in first_line and not first_line.startswith(b"["):
+            raise InvalidExportError(1, "the lines end with carriage returns only. Convert them to line feeds.")
         all_lines = chain([b"\n"] * blank_count, [first_line], lines)  # Errors give the line numbers of the file.
         if (foreign_export := other_formats.parse(first_line, all_lines)) is not None:
             self.acl = self.acl and foreign_export.acl
             self.warnings = foreign_export.warnings
+            if not self._directory:
+                self.warnings = [*self.warnings, *other_formats.check_destination(foreign_export, self._destination)]
             return iter(foreign_export.items)
         reader = ExportReader(chain([first_line], lines), first_line_number=blank_count + 1)
         self.acl = self.acl and reader.header.acl

@@ -10,7 +10,7 @@ from typing import BinaryIO
 from msgspec.structs import replace
 from typing_extensions import override
 
-from dashboard.jobs.candidates import SkipReason
+from dashboard.jobs.candidates import Candidate, SkipReason
 from dashboard.jobs.context import (
     JobContext,
     JobFailedError,
@@ -24,7 +24,7 @@ from dashboard.jobs.subtree import (
 )
 from dashboard.jobs.transfer import Transfer
 from dashboard.jobs.transfer_policy import Findings, Pair, TransferOptions, TransferPolicy
-from dashboard.jobs.zip_format import InvalidZipError, ZipReader, has_file_name, is_ignored
+from dashboard.jobs.zip_format import InvalidZipError, ZipReader, has_file_name, is_bare_directory, is_ignored
 from zkbridge.protocol.base import ErrorInfo
 
 
@@ -96,6 +96,8 @@ class UploadPolicy(TransferPolicy):
     def __init__(self, source: ZipSource, options: TransferOptions, plan: JobPlan) -> None:
         super().__init__(options, plan)
         self._zip = source
+        # The latest extra subtree for which a download would have a file.
+        self._extra_with_file: str | None = None
 
     @override
     def adjust_pair(self, source: ZnodeItem | None, target: ZnodeItem | None) -> Pair:
@@ -108,6 +110,8 @@ class UploadPolicy(TransferPolicy):
 
     @override
     def find_keep_reason(self, extra: ZnodeItem, subtree_path: str) -> SkipReason | None:
+        if not (is_bare_directory(extra) or is_ignored(extra.path)):
+            self._extra_with_file = subtree_path
         if is_ignored(subtree_path):
             return "dot-file"
         if not has_file_name(extra.path):
@@ -115,11 +119,20 @@ class UploadPolicy(TransferPolicy):
         return "omitted" if self._zip.was_omitted(extra.path) and not extra.unreadable else None
 
     @override
+    async def plan_extra(self, extra: Candidate, keep_reason: SkipReason | None) -> None:
+        if extra.path != self._extra_with_file:
+            # Git and browsers drop empty directories, so the absence of this one does not ask for a deletion.
+            keep_reason = keep_reason or extra.find_skip_reason() or "had-children"
+        await super().plan_extra(extra, keep_reason)
+
+    @override
     async def conclude(self, findings: Findings) -> None:
         root, counts = self.options.destination, self.plan.report.counts
         if self.options.delete_extra and not self._zip.has_files:
-            message = f"The zip has no files, so everything under {root} would be deleted."
-            raise JobFailedError(ErrorInfo("bad-request", message, "Check the zip, or delete the znodes separately."))
+            message = f"The upload has no files, so everything under {root} would be deleted."
+            raise JobFailedError(ErrorInfo("bad-request", message, "Check it, or delete the znodes separately."))
+        if findings.source_count == 1 and not self._zip.has_files:
+            raise JobFailedError(ErrorInfo("bad-request", "The upload has no files.", "Dot files are ignored."))
         await super().conclude(findings)
         if findings.is_unrelated and not counts["delete"]:
             self.plan.warnings.messages.append(

@@ -82,14 +82,32 @@ def is_ignored(path: str) -> bool:
     return path.startswith(".") or "/." in path or path.partition("/")[0] == MACOS_METADATA_DIRECTORY
 
 
+def is_bare_directory(item: ZnodeItem) -> bool:
+    """Return whether a download may have no file for this znode, but only a directory, which Git drops if it is empty.
+
+    A lock's parent is such a znode, even if it has no children at this moment.
+    """
+    return item.sequence_counter != 0 and not (item.data or item.unreadable)
+
+
+def starts_like_zip(file: BinaryIO) -> bool:
+    """Every kind of record in a zip starts with "PK", and no export does."""
+    file.seek(0)
+    start = file.read(2)
+    file.seek(0)
+    return start == b"PK"
+
+
 class _Output(io.RawIOBase):
     """An output buffer that is not seekable, which prevents `zipfile` from rewriting bytes that were already sent."""
 
     def __init__(self) -> None:
+        self.size_bytes = 0
         self._chunks: list[bytes] = []
 
     def write(self, chunk: bytes) -> int:  # type: ignore[override]
         self._chunks.append(bytes(chunk))
+        self.size_bytes += len(chunk)
         return len(chunk)
 
     def drain(self) -> bytes:
@@ -111,6 +129,7 @@ class ZipWriter:
         # Each znode is written only when the next one arrives, because the next path shows whether it has children.
         self._previous: ZnodeItem | None = None
         self._omitted_root: str | None = None
+        self._expanded_bytes = 0
 
     def encode_znodes(self, items: Iterable[ZnodeItem]) -> bytes:
         for item in items:
@@ -159,7 +178,10 @@ class ZipWriter:
             self._archive.mkdir(entry)
         else:
             entry.external_attr = (stat.S_IFREG | 0o644) << 16
-            self._archive.writestr(entry, data, zipfile.ZIP_DEFLATED)
+            # Compress only as much as `ZipReader` accepts.
+            self._expanded_bytes += len(data)
+            may_compress = self._expanded_bytes <= MAX_COMPRESSION_RATIO * self._output.size_bytes
+            self._archive.writestr(entry, data, zipfile.ZIP_DEFLATED if may_compress else zipfile.ZIP_STORED)
 
 
 def _find_omission_reason(item: ZnodeItem, *, has_children: bool) -> str:
@@ -209,11 +231,13 @@ class ZipReader:
         paths: The relative paths of the znodes, in traversal order.
         ignored_count: The number of files that were skipped because of `is_ignored`, such as dot files.
         omitted_paths: The relative paths that `OMITTED_FILE` lists.
+        omitted_file: The content of the `OMITTED_FILE` in ``directory``, if there is one.
     """
 
     def __init__(self, file: BinaryIO, directory: str = "") -> None:
         self.ignored_count = 0
         self.omitted_paths: set[str] = set()
+        self.omitted_file: bytes | None = None
         # Maps each znode's path to the zip entry with its data, or to None for a directory without `DATA_FILE`.
         self._entries: dict[str, zipfile.ZipInfo | None] = {"": None}
         self._leaves: set[str] = set()
@@ -235,6 +259,12 @@ class ZipReader:
     @property
     def has_files(self) -> bool:
         return any(entry is not None for entry in self._entries.values())
+
+    def __contains__(self, path: str) -> bool:
+        return path in self._entries
+
+    def is_directory(self, path: str) -> bool:
+        return path not in self._leaves
 
     def read(self, path: str) -> ZnodeItem:
         entry = self._entries[path]
@@ -262,7 +292,10 @@ class ZipReader:
         if sum(entry.file_size for entry in lists.values()) > MAX_INDEX_BYTES:
             raise InvalidZipError(f"Its {OMITTED_FILE} exceeds {MAX_INDEX_BYTES:,} bytes.")
         for prefix, entry in lists.items():
-            for line in io.BytesIO(self._read_entry(entry)):
+            content = self._read_entry(entry)
+            if not prefix:
+                self.omitted_file = content
+            for line in io.BytesIO(content):
                 path = line.decode(errors="replace").rpartition(": ")[0]
                 if path.startswith(f"/{prefix}"):
                     self.omitted_paths.add(path.removeprefix(f"/{prefix}"))
@@ -275,7 +308,8 @@ class ZipReader:
         omitted_lists: dict[str, zipfile.ZipInfo] = {}
         for entry in self._archive.infolist():
             # Use `orig_filename`, because `filename` is truncated at the first NUL. Some tools prefix names with "./".
-            name = entry.orig_filename.removeprefix("./")
+            # The format prescribes slashes, but Compress-Archive in Windows PowerShell writes backslashes.
+            name = entry.orig_filename.replace("\\", "/").removeprefix("./")
             _check_entry(entry, name)
             if name in names:
                 raise _entry_error(entry, "appears twice")
@@ -291,8 +325,8 @@ class ZipReader:
                     self.ignored_count += 1
             else:
                 self._add_entry(entry, path)
-        if len(self._entries) == 1 and self._entries[""] is None:
-            raise InvalidZipError(f"It has no files in {directory[:80]!r}." if directory else "It has no files.")
+        if directory and len(self._entries) == 1 and self._entries[""] is None:
+            raise InvalidZipError(f"It has no files in {directory[:80]!r}.")
         self._read_omitted_paths(omitted_lists)
 
     def _add_entry(self, entry: zipfile.ZipInfo, path: str) -> None:
@@ -350,8 +384,6 @@ class ZipReader:
 def _check_entry(entry: zipfile.ZipInfo, name: str) -> None:
     if name.startswith("/"):
         raise _entry_error(entry, "is an absolute path")
-    if "\\" in name:
-        raise _entry_error(entry, "has a backslash, but zip files must separate directories with '/'")
     if _ESCAPING_PATH.search(name):
         raise _entry_error(entry, "could point outside the directory")
     if stat.S_IFMT(entry.external_attr >> 16) not in (0, stat.S_IFREG, stat.S_IFDIR):

@@ -51,7 +51,7 @@ from dashboard.api.point_in_time import (
     has_lost_data,
 )
 from dashboard.api.routing import Router
-from dashboard.api.schemas import ListAll
+from dashboard.api.schemas import ZIP, ListAll
 from dashboard.api.subtrees import reject_outage
 from dashboard.api.uploads import UploadSpace
 from dashboard.api.znodes import (
@@ -72,6 +72,7 @@ from dashboard.jobs.acls import AclChange
 from dashboard.jobs.compare import HistoryDiff, SubtreeDiff
 from dashboard.jobs.context import BridgeClient, JobContext, JobFailedError
 from dashboard.jobs.delete import Deletion
+from dashboard.jobs.directory_diff import DirectoryDiff
 from dashboard.jobs.exclusions import Exclusions
 from dashboard.jobs.filtered_delete import DeleteFilter, FilteredDeletion, compile_name_pattern
 from dashboard.jobs.move import Move
@@ -85,6 +86,7 @@ from dashboard.jobs.transfer_policy import TransferOptions
 from dashboard.jobs.undo import Undo
 from dashboard.jobs.undo_source import UndoSource
 from dashboard.jobs.upload import ZipSource, build_upload_rules, create_upload
+from dashboard.jobs.zip_format import starts_like_zip
 from dashboard.live.access import wait_for_binding
 from zkbridge.common.clusters import Cluster
 from zkbridge.protocol import calls, prefixes
@@ -262,7 +264,7 @@ async def import_(request: ApiRequest, query: ImportRequest) -> JobResponse:
     else:
         await _check_permissions(request.auth, "subtree.import", path, query.delete_extra)
     async with import_uploads.receive(request) as upload:
-        source = FileSource(upload.file, acl=query.acl)
+        source = FileSource(upload.file, acl=query.acl, destination=path or "")
         if path is None:
             path = await _get_original_path(source)
             await _check_permissions(request.auth, "subtree.import", path, query.delete_extra)
@@ -439,10 +441,10 @@ async def diff(request: ApiRequest, body: DiffRequest) -> JobResponse:
     def create_work(context: JobContext) -> SubtreeDiff:
         # Two clusters are compared only while both are available, because a report has room for only one outage.
         context.client.allows_stale = body.allow_stale and other is None
-        left = ExportableSource(context.client, body.left)
+        left = ExportableSource(context.client, body.left, acl=body.acl)
         right_client = context.client if other is None else other.connect(body.list_all)
         right_client.job = context
-        right = ExportableSource(right_client, body.right)
+        right = ExportableSource(right_client, body.right, acl=body.acl)
         return SubtreeDiff(context, left, right, places, acl=body.acl)
 
     return await start_job(
@@ -451,7 +453,10 @@ async def diff(request: ApiRequest, body: DiffRequest) -> JobResponse:
 
 
 @router.post(
-    "/diff-file", status=202, summary="Diff a subtree (left) against an export file (right)", needs_cluster=False
+    "/diff-file",
+    status=202,
+    summary="Diff a subtree (left) against an export file or a zip (right)",
+    needs_cluster=False,
 )
 async def diff_file(
     request: ApiRequest,
@@ -459,20 +464,27 @@ async def diff_file(
     acl: Annotated[bool, msgspec.Meta(description="Whether to compare the ACLs.")] = True,
     allow_stale: AllowStale = False,
     list_all: ListAll = False,
+    directory: Annotated[
+        str, msgspec.Meta(max_length=1_000, description="Compare with only this directory or subtree of the file.")
+    ] = "",
 ) -> JobResponse:
+    """Requires `znode.read`. For what differs from a zip of files, see `zooscope docs directories`."""
     _validate_diff_path(path)
     await permissions.check(request.auth, calls.READ, path)
     async with diff_uploads.receive(request) as upload:
         if not allow_stale:
             await reject_outage(request, path)
+        is_zip = request.content_type == ZIP or starts_like_zip(upload.file)
 
         def create_work(context: JobContext) -> SubtreeDiff:
             context.client.allows_stale = allow_stale
-            left = ExportableSource(context.client, path)
-            right = FileSource(upload.file, acl=True)
+            if is_zip:
+                return DirectoryDiff(context, path, ZipSource(upload.file, directory))
+            left = ExportableSource(context.client, path, acl=acl)
+            right = FileSource(upload.file, acl=True, destination=path, directory=directory)
             return SubtreeDiff(context, left, right, (f"in {path}", "in the file"), acl=acl)
 
-        parameters = Parameters(left=path, length=upload.length, sha256=upload.sha256)
+        parameters = Parameters(left=path, length=upload.length, sha256=upload.sha256, directory=directory or None)
         return await start_job(
             request, "subtree.diff-file", path, parameters, create_work, audited=False, list_all=list_all
         )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterator
 from pathlib import Path
@@ -401,3 +402,22 @@ def test_selection_and_menu_work_by_touch(open_page: OpenPage, operator_state: S
     expect(page.find(".bulk-actions")).to_contain_text("1 selected")
     page.find(".root-bar button").tap()
     expect(page.find(".menu")).to_be_visible()
+
+
+def test_diff_with_a_directory_and_a_zoonavigator_export(operator: Page, demo: Demo, tmp_path: Path) -> None:
+    with demo.zookeeper() as client:
+        client.create(f"{ROOT_PATH}/conf/a", b"old", makepath=True)
+        client.create(f"{ROOT_PATH}/sibling")
+    (tmp_path / "conf").mkdir()
+    (tmp_path / "conf/a").write_text("new value")
+    acl = [{"scheme": "world", "id": "anyone", "permissions": ["create", "delete", "read", "write", "admin"]}]
+    child = {"h": {"acl": acl, "path": "/conf/a", "data": "b2xk"}, "t": []}
+    (tmp_path / "export.json").write_text(json.dumps([{"h": {"acl": acl, "path": "/conf", "data": ""}, "t": [child]}]))
+    operator.open(znode_url(f"{ROOT_PATH}/conf"))
+    for label, name, result in (("directory", "conf", "new value"), ("file", "export.json", "No differences in 2")):
+        choose_action(operator, "Diff…")
+        dialog(operator).get_by_label("a file or a directory").check()
+        dialog(operator).get_by_label(f"Choose a {label}").set_input_files(tmp_path / name)
+        dialog(operator).get_by_role("button", name="Diff").click()
+        expect(dialog(operator)).to_contain_text(result)
+        operator.tab.keyboard.press("Escape")

@@ -1,8 +1,9 @@
 import { Task } from "@lit/task";
-import { html, type TemplateResult } from "lit";
+import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import type { Outcome } from "../../api/client";
 import type { JobResponse } from "../../api/endpoints";
+import { renderZnodePath } from "../../format/names";
 import { getPathError, isValidPath, ROOT } from "../../format/paths";
 import { fromInputValue, toInputValue } from "../../format/time_zone";
 import { formatPointInTime } from "../../format/times";
@@ -10,23 +11,25 @@ import { truncateName } from "../../format/truncated_names";
 import { explainNeedsMirror, isOnDemand } from "../../live/on_demand";
 import { Dialog } from "../../ui/dialog";
 import { FormController, note, pathHeading } from "../../ui/form";
-import { type Choice, fileField, radioGroup, selectField, textField } from "../../ui/form_fields";
+import { type Choice, radioGroup, selectField, textField } from "../../ui/form_fields";
 import type { TimeRange } from "../../ui/navigation";
 import { ZnodeSubscription } from "../../ui/topic_controller";
 import { DiffReview } from "./diff_review";
+import { findComparedSubtree } from "./export_file";
+import { FileSourceField } from "./file_source";
 import { toClusterChoice } from "./transfer_dialog";
 
 type DiffSource = "path" | "file" | "past";
 
 const SOURCES: readonly Choice<DiffSource>[] = [
   { value: "path", label: "another subtree", description: "In this cluster or another one." },
-  { value: "file", label: "an export file", description: "Exported from any Zooscope instance." },
+  { value: "file", label: "a file or a directory", description: "An export, a zip, or plain files." },
   { value: "past", label: "an earlier time", description: "Znodes created, changed or deleted in a time range." },
 ];
 
 const DEFAULT_RANGE_MS = 3_600_000;
 
-/** Compares a subtree with another subtree, an export file or its own earlier state. */
+/** Compares a subtree with another subtree, local files or its own earlier state. */
 @customElement("zs-diff-dialog")
 export class DiffDialog extends Dialog {
   readonly kind = "compare";
@@ -35,11 +38,11 @@ export class DiffDialog extends Dialog {
   @state() private otherPath = "";
   /** The cluster of `otherPath`, or "" for the current one. */
   @state() private otherCluster = "";
-  @state() private file: File | null = null;
   /** The values of the `datetime-local` inputs. An empty end time means now. */
   @state() private startTime = "";
   @state() private endTime = "";
 
+  private readonly fileField = new FileSourceField(this);
   /** Reports whether a znode exists at the entered path. The page cannot look into another cluster. */
   private readonly otherZnode = new ZnodeSubscription(
     this,
@@ -68,12 +71,12 @@ export class DiffDialog extends Dialog {
   }
 
   override get isDirty(): boolean {
-    return (this.otherPath !== "" && this.otherPath !== this.path) || this.file !== null;
+    return (this.otherPath !== "" && this.otherPath !== this.path) || this.fileField.isDirty;
   }
 
   private get isValid(): boolean {
     if (this.source === "past") return this.range !== null;
-    if (this.source === "file") return this.file !== null;
+    if (this.source === "file") return this.fileField.source !== null;
     return this.otherPath !== "" && this.otherPathError === "";
   }
 
@@ -108,7 +111,7 @@ export class DiffDialog extends Dialog {
 
   private renderSourceFields(): TemplateResult {
     if (this.source === "past") return this.renderRangeFields();
-    if (this.source === "file") return fileField("Export file", this.file, (file) => (this.file = file));
+    if (this.source === "file") return this.renderFileFields();
     const pathField = textField({
       label: "Other path",
       value: this.otherPath,
@@ -120,6 +123,20 @@ export class DiffDialog extends Dialog {
     const choices = this.view.clusters.map(toClusterChoice);
     if (choices.length < 2) return pathField;
     return html`${selectField("Cluster", this.otherCluster, choices, this.chooseCluster)} ${pathField}`;
+  }
+
+  /** The part of the chosen file that is compared, or "" for all of it. */
+  private get directory(): string {
+    const { source, zipDirectory } = this.fileField;
+    return source?.kind === "export" && source.origin ? findComparedSubtree(source.origin, this.path) : zipDirectory;
+  }
+
+  private renderFileFields(): TemplateResult {
+    const { fileField, directory } = this;
+    const kind = fileField.source?.kind;
+    const pairing = html`The file’s ${renderZnodePath(`/${directory}`)} is compared with ${renderZnodePath(this.path)}.`;
+    return html`${fileField.render()} ${kind === "export" && directory ? note("plain", pairing) : nothing}
+    ${kind && kind !== "export" ? note("plain", "ACLs, types, ephemeral znodes and dot files are not compared.") : nothing}`;
   }
 
   /** Proposes the same path for another cluster, unless the user has entered a different one. */
@@ -171,7 +188,10 @@ export class DiffDialog extends Dialog {
     const { jobs } = this.services;
     const { path } = this;
     if (this.source === "past") return jobs.start("/api/jobs/diff-history", { body: { path, ...this.range! } });
-    if (this.source === "file") return jobs.upload("/api/jobs/diff-file", { path, allow_stale: true }, this.file!);
+    if (this.source === "file") {
+      const query = { path, directory: this.directory, allow_stale: true };
+      return jobs.upload("/api/jobs/diff-file", query, this.fileField.source!.file);
+    }
     return jobs.start("/api/jobs/diff", {
       body: { left: path, right: this.otherPath, cluster: this.otherCluster, allow_stale: true },
     });

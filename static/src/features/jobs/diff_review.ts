@@ -64,7 +64,7 @@ export class DiffReview extends JobDialog {
     const [, otherTitle] = getClusterTitles(this.view, this.otherCluster);
     const formatTime = (timeMs?: number | null) => formatExactTime(timeMs!, Date.now());
     let subject = html`With ${renderZnodePath(right ?? "")}${otherTitle && ` on ${otherTitle}`}`;
-    if (kind === "subtree.diff-file") subject = html`With an export file`;
+    if (kind === "subtree.diff-file") subject = html`With a file or a directory`;
     if (kind === "subtree.diff-history") subject = html`From ${formatTime(since)} to ${formatTime(until)}`;
     return html`${pathHeading("Diff", path)}
       <p class="review-moment">${subject}</p>`;

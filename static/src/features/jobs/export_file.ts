@@ -39,8 +39,8 @@ interface ExportedZnode {
 /** Reading stops after this many characters, which is enough to find the origin at the start of the file. */
 const MAX_HEADER_LENGTH = 65_536;
 
-/** Matches a znode's line in a Zooscope export, `{"path": "a/b", …`, and captures the path as a JSON string. */
-const ZNODE_LINE = /^\s*\{\s*"path"\s*:\s*("(?:[^"\\]|\\.)*")/;
+/** Matches a znode's line in a Zooscope export, whose keys can have any order, and captures the quoted path. */
+const ZNODE_LINE = /[{,]\s*"path"\s*:\s*("(?:[^"\\]|\\.)*")/;
 /** Matches a line of a zkui export, `/parent=name=value`, and captures the parent and the name. */
 const ZKUI_LINE = /^(\/[^=\n]*)=([^=\n]+)=/m;
 /** Matches the start of a ZooNavigator export, `[{"h": {"acl": […], "path": "/a", …`, and captures the quoted path. */
@@ -57,7 +57,7 @@ export async function readExportOrigin(file: Blob): Promise<ExportOrigin | null>
 
 /** Returns null unless `text` is the start of an export from Zooscope, zkui or ZooNavigator. */
 export function parseExportOrigin(text: string): ExportOrigin | null {
-  const [firstLine = ""] = text.split("\n", 1);
+  const [firstLine = ""] = text.trimStart().split("\n", 1);
   // A Zooscope export is identified by its first line, so its other lines are not searched for the zkui format.
   const startsWithJsonObject = firstLine.startsWith("{");
   const zkuiMatch = startsWithJsonObject ? null : ZKUI_LINE.exec(text);
@@ -106,6 +106,17 @@ export function suggestDestination({ root, firstPath }: ExportOrigin, selectedPa
   // Only a Zooscope export starts with its own root.
   const hasNamedRoot = root === firstPath && root !== ROOT;
   return hasNamedRoot ? joinPath(selectedPath, nameOf(root)) : selectedPath;
+}
+
+/**
+ * Returns the subtree of an export that a diff compares with `selectedPath`, relative to the root of the file.
+ *
+ * It is what an import would write to that znode. The root of a Zooscope export is compared whatever its name is.
+ */
+export function findComparedSubtree(origin: ExportOrigin, selectedPath: string): string {
+  const destination = suggestDestination(origin, selectedPath);
+  if (origin.root === origin.firstPath || !isUnder(selectedPath, destination)) return "";
+  return selectedPath.slice(destination.length).replace(/^\//, "");
 }
 
 /** Finds a znode in a Zooscope export by its path relative to the root of the export. */

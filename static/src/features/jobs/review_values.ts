@@ -14,6 +14,7 @@ import { errorNote, note } from "../../ui/form";
 import { ZnodeSubscription } from "../../ui/topic_controller";
 import { findExportedZnode } from "./export_file";
 import { formatWriteTimes, getClusterTitles, isDiff, resolvePath } from "./job_summary";
+import { findZippedZnode, isZip } from "./zip_reader";
 import "./value_diff.css";
 
 type Side = Omit<ZnodeVersion, "data"> & { data: Uint8Array; isNull: boolean; error: string };
@@ -106,7 +107,7 @@ export class ReviewValues extends AppComponent {
     return sides.map(({ source, path, exists }, index) => {
       const place =
         source === "history" ? ` at ${formatPointInTime([since, until][index]!, Date.now())}` : suffixes[index];
-      return html`${source === "file" ? "The export file" : renderZnodePath(path)}<b>${place}</b>${exists ? "" : ": absent"}`;
+      return html`${source === "file" ? "The file" : renderZnodePath(path)}<b>${place}</b>${exists ? "" : ": absent"}`;
     });
   }
 
@@ -179,7 +180,7 @@ export class ReviewValues extends AppComponent {
     if (!file)
       return { error: isDiff(job) ? "To see this value, run the diff again." : "To see this value, choose the file." };
     const { directory } = job.parameters;
-    if (job.kind !== "subtree.upload") {
+    if (!(await isZip(file))) {
       const znode = await findExportedZnode(file, difference.path);
       if (!znode) return { error: "Values can be previewed only for files in Zooscope’s export format." };
       const data = znode.base64 ? fromBase64(znode.base64) : new TextEncoder().encode(znode.text ?? "");
@@ -189,9 +190,8 @@ export class ReviewValues extends AppComponent {
       return { data, isNull, error, ...(isDiff(job) ? { acl: [...(znode.acl ?? [])] } : {}) };
     }
     try {
-      const { findZippedZnode } = await import("./zip_reader");
       return {
-        data: (await findZippedZnode(file, `${String(directory)}/${difference.path}`)) ?? new Uint8Array(),
+        data: (await findZippedZnode(file, `${directory ?? ""}/${difference.path}`)) ?? new Uint8Array(),
         isNull: false,
       };
     } catch {

@@ -66,8 +66,8 @@ async function readEntries(zip: Blob): Promise<Map<string, ZipEntry>> {
     const commentBytes = readField16(32);
     const nameStart = headerStart + CENTRAL_HEADER.bytes;
     const name = decoder.decode(new Uint8Array(directory.buffer, nameStart, nameBytes));
-    // Some tools prefix every name with "./".
-    entries.set(name.replace(/^\.\/(?=.)/, ""), {
+    // Some tools prefix every name with "./", and Windows PowerShell separates directories with backslashes.
+    entries.set(name.replaceAll("\\", "/").replace(/^\.\/(?=.)/, ""), {
       method: readField16(10),
       compressedBytes: readField32(20),
       uncompressedBytes: readField32(24),

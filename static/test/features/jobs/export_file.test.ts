@@ -1,5 +1,11 @@
 import { describe, expect, it } from "vitest";
-import { parseExportOrigin, readExportOrigin, suggestDestination } from "../../../src/features/jobs/export_file";
+import {
+  findComparedSubtree,
+  findExportedZnode,
+  parseExportOrigin,
+  readExportOrigin,
+  suggestDestination,
+} from "../../../src/features/jobs/export_file";
 
 // The beginnings of export files from Zooscope and from two other tools. All contain data from /app/jobs.
 const ZOOSCOPE_EXPORT =
@@ -58,3 +64,16 @@ it.each(["", "{", "hello", '{"zooscope":"diff","path":"/a"}', '[{"h":{"path":3}}
     expect(parseExportOrigin(text)).toBeNull();
   },
 );
+
+it.each([
+  [ZOONAVIGATOR_EXPORT, "/app/jobs", "jobs"],
+  [ZOONAVIGATOR_EXPORT, "/app", ""],
+  [ZKUI_EXPORT, "/app/jobs", "app/jobs"],
+  [ZOOSCOPE_EXPORT, "/other", ""],
+])("compares a znode with what an import would write to it (%#)", (text, selectedPath, subtree) => {
+  expect(findComparedSubtree(parseExportOrigin(text)!, selectedPath)).toBe(subtree);
+});
+
+it("finds a znode whose keys are sorted", async () => {
+  expect(await findExportedZnode(new Blob(['{"base64":"eA==","path":"x"}\n']), "x")).toMatchObject({ base64: "eA==" });
+});

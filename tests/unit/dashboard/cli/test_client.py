@@ -18,7 +18,7 @@ import pytest
 from dashboard.cli.api import Api, Connection, Json, find_connection
 from dashboard.cli.downloads import download_export
 from dashboard.cli.main import zooscope
-from dashboard.cli.options import ExportFile, Znode, parse_time
+from dashboard.cli.options import LocalFile, Znode, parse_time
 from dashboard.cli.output import Table
 from dashboard.cli.reporting import escape
 from dashboard.cli.status import _write_cluster, format_role, is_checked
@@ -85,7 +85,7 @@ def test_invalid_time_is_a_usage_error(text: str) -> None:
 def test_location_names_a_cluster_or_a_file() -> None:
     assert parse("cp /a:b/ file:/x --cluster one")["source"] == Znode("one", "/a:b")
     assert parse("cp two:/ file:/x --cluster one")["source"] == Znode("two", "/")
-    assert parse("cp /a file:/x")["destination"] == ExportFile("/x")
+    assert parse("cp /a file:/x")["destination"] == LocalFile("/x")
     with pytest.raises(click.UsageError):
         parse("cp /a export.ndjson")
 

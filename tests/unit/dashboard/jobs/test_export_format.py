@@ -181,3 +181,11 @@ def test_largest_allowed_data_round_trips() -> None:
 @given(st.sampled_from(["/", "/a", "/a/b"]), st.sampled_from(["", "c", "c/d"]))
 def test_relative_path_inverts_join_path(root: str, path: str) -> None:
     assert relative_path(join_path(root, path), root) == path
+
+
+def test_key_order_blank_lines_and_line_ends_do_not_matter() -> None:
+    znodes = [ZnodeItem("", data=b'{"end":true}'), ZnodeItem("end", data=b"end")]
+    lines = encode(znodes).splitlines()
+    assert list(ExportReader(part for line in lines for part in (line + b"\r\n", b"  \r\n"))) == znodes
+    objects = [{key: value for key, value in reversed(json.loads(line).items()) if key != "sha256"} for line in lines]
+    assert list(ExportReader(json.dumps(fields).encode() + b"\n" for fields in objects)) == znodes

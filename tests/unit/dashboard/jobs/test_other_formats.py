@@ -232,3 +232,21 @@ async def test_zkui_value_stays_valid_json(value: bytes, data: bytes) -> None:
     tree = FakeTree()
     await make_import(tree, b"/cfg=j=%s\n" % value, "/").run()
     assert tree.nodes["/cfg/j"].data == data
+
+
+@pytest.mark.parametrize("text", [b"", b" \n", b"# Only a comment\n", b"[]"])
+async def test_file_without_znodes_is_named_as_such(text: bytes) -> None:
+    assert "no znodes" in await get_import_error(text)
+
+
+@pytest.mark.parametrize(("text", "destination", "parent"), [(ZKUI, "/app/db", "/"), (ZOONAVIGATOR, "/x/b", "/x")])
+async def test_file_that_contains_its_destination_has_a_hint(text: bytes, destination: str, parent: str) -> None:
+    source = sources.FileSource(io.BytesIO(text), acl=True, destination=destination)
+    assert [item async for item in source.items()]
+    assert f"use {parent} as the path" in source.warnings[-1]
+
+
+async def test_one_subtree_of_a_file_can_be_read() -> None:
+    source = sources.FileSource(io.BytesIO(ZOONAVIGATOR), acl=True, destination="/x/b", directory="b")
+    assert [item.path async for item in source.items()] == ["", "a", "z"]
+    assert not source.warnings

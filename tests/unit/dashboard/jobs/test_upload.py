@@ -226,6 +226,20 @@ async def test_inheriting_password_digests_requires_export_permission(root: str)
     assert await failure_code(upload(tree, make_zip({"file": b""}), root)) == "not-permitted"
 
 
+async def test_zip_from_powershell_has_directories() -> None:
+    tree = FakeTree()
+    await upload(tree, make_zip({"lang\\a.txt": b"a", "empty\\": b""}))
+    assert read_data(tree) == {"": None, "/empty": None, "/lang": None, "/lang/a.txt": b"a"}
+
+
+async def test_highly_compressible_download_can_be_uploaded(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(zip_format, "RATIO_EXEMPT_BYTES", 0)
+    tree = FakeTree()
+    for name in "abc":
+        tree.add(f"/c/{name}", bytes(100_000))
+    assert nonzero_counts((await upload(tree, await download(tree))).report) == {"same": 4}
+
+
 def zip_with(name: str | zipfile.ZipInfo, data: bytes = b"x") -> bytes:
     """Build a zip that contains three valid files, followed by the given file."""
     return make_zip({**dict.fromkeys("abc", b"valid"), name: data})
@@ -247,7 +261,7 @@ def make_symlink(name: str) -> zipfile.ZipInfo:
 HOSTILE_ZIPS: dict[str, tuple[Callable[[], bytes], str]] = {
     "traversal": (lambda: zip_with("../z"), "'../z' could point outside the directory"),
     "nested traversal": (lambda: zip_with("z/../../z"), "could point outside"),
-    "backslash": (lambda: zip_with("..\\z"), "has a backslash"),
+    "backslash": (lambda: zip_with("..\\z"), "could point outside"),
     "absolute": (lambda: zip_with("/z"), "is an absolute path"),
     "drive": (lambda: zip_with("C:/z"), "could point outside"),
     "symlink": (lambda: zip_with(make_symlink("z")), "is a symbolic link"),

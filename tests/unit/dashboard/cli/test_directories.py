@@ -1,0 +1,217 @@
+"""A subtree as a directory: the download, the diff and the upload."""
+
+from __future__ import annotations
+
+import io
+import os
+import random
+from pathlib import Path
+from typing import Any
+
+import click
+import pytest
+
+from dashboard.cli.directory_writer import DirectoryWriter
+from dashboard.cli.local_files import open_source
+from dashboard.cli.options import LocalFile
+from dashboard.jobs.directory_diff import DirectoryDiff
+from dashboard.jobs.transfer_policy import TransferOptions
+from dashboard.jobs.upload import ZipSource, build_upload_rules, create_upload
+from dashboard.jobs.zip_format import OMITTED_FILE, ZipReader, ZipWriter, is_ignored
+from tests.support.zip_files import make_zip, read_zip
+from tests.unit.dashboard.jobs.fake_tree import FakeTree
+from tests.unit.dashboard.jobs.support import READ_ONLY, SESSION, PlannedJob, make_context
+
+NAMES = ("a", "b", "a b", "é", "a.b", "a-b", "host:1", ".dot", "c: d")
+VALUES = (None, b"", b"", b"x\r\n", "é".encode("latin-1"), b"\0\xff")
+
+
+def write(root: Path, content: bytes, *, delete: bool = False, **options: Any) -> dict[str, str]:
+    writer = DirectoryWriter(root, ZipReader(io.BytesIO(content)))
+    changes = writer.plan(delete=delete, **options)
+    writer.apply(changes)
+    return {change.name: change.status for change in changes}
+
+
+def make_files(root: Path, files: dict[str, bytes]) -> None:
+    for name, data in files.items():
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).write_bytes(data)
+
+
+def read_files(root: Path) -> dict[str, bytes]:
+    return {str(path.relative_to(root)): path.read_bytes() for path in root.rglob("*") if path.is_file()}
+
+
+def zip_directory(root: Path) -> bytes:
+    with open_source(LocalFile(str(root))) as file:
+        file.seek(0)
+        return file.read()
+
+
+async def download(tree: FakeTree) -> bytes:
+    writer = ZipWriter()
+    pages = make_context(tree).client.iterate_pages("/c")
+    return b"".join([writer.encode_znodes(items) async for items, _ in pages]) + writer.encode_end()
+
+
+async def diff(tree: FakeTree, content: bytes) -> dict[str, Any]:
+    return (await DirectoryDiff(make_context(tree), "/c", ZipSource(io.BytesIO(content))).run()).report
+
+
+def list_rows(report: dict[str, Any]) -> dict[str, str]:
+    return {row["path"]: row["status"] for row in report["differences"]}
+
+
+async def upload(tree: FakeTree, content: bytes) -> None:
+    options = TransferOptions(ZipSource(io.BytesIO(content)), "/c", build_upload_rules(), delete_extra=True)
+    await PlannedJob(tree, create_upload, options).run()
+
+
+def make_random_tree(generator: random.Random) -> FakeTree:
+    tree = FakeTree("/c/file")
+    parents = ["/c"]
+    for _ in range(generator.randrange(25)):
+        parent = generator.choice(parents)
+        path = f"{parent}/{generator.choice(NAMES)}"
+        if path in tree.nodes or path == "/c/c: d":  # Windows would take that name for a drive.
+            continue
+        tree.nodes[parent].sequence_counter += 1
+        if generator.random() < 0.2:
+            tree.add(path, generator.choice(VALUES), kind="ephemeral", owner=SESSION)
+        else:
+            tree.add(path, generator.choice(VALUES), kind=generator.choice(["persistent", "container"]))
+            parents.append(path)
+    return tree
+
+
+def list_values(tree: FakeTree) -> dict[str, bytes]:
+    znodes = tree.contents("/c").items()
+    return {path: data for path, (data, kind, _) in znodes if data and kind != "ephemeral" and not is_ignored(path)}
+
+
+@pytest.mark.parametrize("seed", range(40))
+async def test_random_tree_survives_a_download_a_diff_and_an_upload(tmp_path: Path, seed: int) -> None:
+    generator = random.Random(seed)
+    write(tmp_path, await download(make_random_tree(generator)))
+    tree = make_random_tree(generator)
+    content = await download(tree)
+    write(tmp_path, content, delete=True)
+    assert write(tmp_path, content, delete=True) == {}
+    for directory, _, _ in os.walk(tmp_path, topdown=False):  # Git drops empty directories.
+        if not os.listdir(directory):
+            os.rmdir(directory)
+    files = zip_directory(tmp_path)
+    report = await diff(tree, files)
+    assert (list_rows(report), report.get("warnings")) == ({}, None)
+    await upload(tree, files)
+    assert tree.batches == []
+    copy = FakeTree()
+    await upload(copy, files)
+    assert list_values(copy) == list_values(tree)
+    assert list_rows(await diff(copy, files)) == {}
+
+
+async def test_diff_reports_only_what_files_can_express() -> None:
+    tree = FakeTree("/c/.dot", "/c/old/empty", "/c/a\\b")
+    tree.add("/c", b"root")
+    tree.add("/c/null", None, acl=READ_ONLY)
+    tree.add("/c/changed", b"1")
+    tree.add("/c/locks", sequence_counter=3)
+    tree.add("/c/live", b"x", kind="ephemeral", owner=SESSION)
+    tree.add("/c/secret", unreadable=True)
+    tree.nodes["/c/old"].sequence_counter = 1
+    files = {"null": b"", "changed": b"2", "new": b"", OMITTED_FILE: b"/a\\b: no valid file name\n"}
+    report = await diff(tree, make_zip(files))
+    assert list_rows(report) == {
+        "changed": "differs",
+        "new": "only-right",
+        "old": "only-left",
+        "old/empty": "only-left",
+        "secret": "unreadable",
+    }
+    assert report["incomplete"]
+    assert ["zknode.data" in report["warnings"][0], "/c/a\\b" in report["warnings"][1]] == [True, True]
+
+
+def test_delete_keeps_dot_files_and_the_files_of_omitted_znodes(tmp_path: Path) -> None:
+    retained = {".github/workflows/ci": b"ci", "old/.keep": b"", "secret/key": b"key", "live": b"x"}
+    make_files(tmp_path, retained | {"old/file": b"", "gone/file": b""})
+    omitted = {OMITTED_FILE: b"/secret: unreadable or redacted\n"}
+    write(tmp_path, make_zip({".github/workflows/ci": b"evil", **omitted}), delete=True, ephemerals=["live"])
+    assert read_files(tmp_path) == retained | omitted
+    assert not (tmp_path / "gone").exists()
+    assert write(tmp_path, make_zip({}))[OMITTED_FILE] == "delete"
+
+
+@pytest.mark.parametrize("delete", [False, True])
+def test_file_and_directory_change_places(tmp_path: Path, delete: bool) -> None:
+    make_files(tmp_path, {"a": b"leaf", "b/child": b"x", "c/.keep": b""})
+    write(tmp_path, make_zip({"a/child": b"y", "b": b"b", "c": b"c"}), delete=delete)
+    rest = {"b": b"b"} if delete else {"b/child": b"x", "b/zknode.data": b"b"}
+    assert read_files(tmp_path) == {"a/child": b"y", "c/.keep": b"", "c/zknode.data": b"c", **rest}
+
+
+def test_download_never_writes_through_a_link(tmp_path: Path) -> None:
+    outside = {"file": b"outside", "hard": b"outside", "dir/file": b"outside"}
+    make_files(tmp_path / "outside", outside)
+    root = tmp_path / "root"
+    make_files(root, {"real": b"old"})
+    for link, target in {
+        "file": "../outside/file",
+        "dir": "../outside/dir",
+        "extra": "../outside",
+        "ok": "real",
+    }.items():
+        (root / link).symlink_to(target)
+    os.link(tmp_path / "outside/hard", root / "hard")
+    (root / "real").chmod(0o750)
+    files = dict.fromkeys(["file", "dir/file", "hard", "real", "ok"], b"new")
+    write(root, make_zip(files), delete=True)
+    assert (read_files(root), read_files(tmp_path / "outside")) == (files, outside)
+    assert [path.name for path in root.iterdir() if path.is_symlink()] == ["ok"]
+    assert (root / "real").stat().st_mode & 0o777 == 0o750
+
+
+def test_name_that_cannot_be_written_changes_nothing(tmp_path: Path) -> None:
+    make_files(tmp_path, {"a": b"old", "extra": b""})
+    with pytest.raises(click.ClickException, match="too long"):
+        write(tmp_path, make_zip({"a": b"new", "z" * 300: b""}), delete=True)
+    assert read_files(tmp_path) == {"a": b"old", "extra": b""}
+
+
+def test_name_that_the_file_system_confuses_is_rejected(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    make_files(tmp_path, {"readme": b"old"})
+    monkeypatch.setattr(os.path, "lexists", lambda path: Path(path).name.lower() == "readme")
+    with pytest.raises(click.ClickException, match="cannot tell"):
+        write(tmp_path, make_zip({"README": b"new"}))
+
+
+def test_file_that_changes_during_the_review_is_not_overwritten(tmp_path: Path) -> None:
+    make_files(tmp_path, {"a": b"old"})
+    writer = DirectoryWriter(tmp_path, ZipReader(io.BytesIO(make_zip({"a": b"new"}))))
+    changes = writer.plan(delete=False)
+    make_files(tmp_path, {"a": b"edited"})
+    with pytest.raises(click.ClickException, match="has changed"):
+        writer.apply(changes)
+    assert read_files(tmp_path) == {"a": b"edited"}
+
+
+def test_upload_follows_links_within_the_directory(tmp_path: Path) -> None:
+    make_files(tmp_path, {"dir/a": b"a", ".env": b"secret"})
+    (tmp_path / "link").symlink_to("dir")
+    assert read_zip(zip_directory(tmp_path)) == {"dir/": b"", "dir/a": b"a", "link/": b"", "link/a": b"a"}
+
+
+@pytest.mark.parametrize("target", ["../.env", "../.git/config", "../../outside", "missing", ".", "..", "link"])
+def test_upload_rejects_any_other_link(tmp_path: Path, target: str) -> None:
+    make_files(tmp_path, dict.fromkeys(["root/.env", "root/.git/config", "root/dir/a", "outside"], b"secret"))
+    (tmp_path / "root/dir/link").symlink_to(target)
+    with pytest.raises(click.ClickException, match="symbolic link"):
+        zip_directory(tmp_path / "root")
+
+
+def test_upload_rejects_a_backslash_in_a_file_name(tmp_path: Path) -> None:
+    make_files(tmp_path, {"a\\b": b""})
+    with pytest.raises(click.ClickException, match="Rename"):
+        zip_directory(tmp_path)
