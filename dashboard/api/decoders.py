@@ -12,7 +12,7 @@ from dashboard.api.znodes import ReadValue, read_value, validate_path
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
 from dashboard.core.limits import CapacityError
-from dashboard.decoding.encodings import ENCODINGS
+from dashboard.decoding.encodings import ENCODINGS, find_declared_codec
 from dashboard.decoding.layers import AUTO, Decoded
 from dashboard.decoding.messages import DecoderInfo
 from dashboard.decoding.service import DecodingService
@@ -54,10 +54,10 @@ class DecodeRequest(Request, frozen=True):
 class EncodeRequest(Request, frozen=True):
     text: str
     """The text to encode. The request fails if the encoding lacks one of its characters."""
-    encoding: Annotated[str, Meta(extra_json_schema={"enum": [each.name for each in ENCODINGS]})] = msgspec.field(
-        name="as"
+    encoding: Annotated[str, Meta(extra_json_schema={"enum": [*(each.name for each in ENCODINGS), "xml"]})] = (
+        msgspec.field(name="as")
     )
-    """The character encoding, given as the name of its decoder, such as 'text-gbk'."""
+    """The name of the encoding's decoder, such as 'text-gbk', or 'xml' for the encoding that the text declares."""
 
 
 class Encoded(Struct):
@@ -87,14 +87,17 @@ async def decode(request: ApiRequest, body: DecodeRequest) -> Decoded:
 @router.post("/encode", summary="Encode text in a character encoding", needs_cluster=False)
 async def encode(request: ApiRequest, body: EncodeRequest) -> Encoded:
     encoding = next((candidate for candidate in ENCODINGS if candidate.name == body.encoding), None)
-    if encoding is None:
-        raise RequestError(errors.make_error("bad-request", "Unknown encoding.", "See /api/decoders."))
+    declared_codec = find_declared_codec(body.text.encode(errors="replace")) if body.encoding == "xml" else None
+    label = encoding.label if encoding else "the encoding of its XML declaration"
     try:
-        return Encoded(encoding.encode(body.text))
+        return Encoded(body.text.encode(encoding.codec if encoding else declared_codec or ""))
+    except LookupError:
+        hint = "Correct the XML declaration." if body.encoding == "xml" else "See /api/decoders."
+        raise RequestError(errors.make_error("bad-request", "Unknown encoding.", hint)) from None
     except UnicodeEncodeError as error:
         line = body.text.count("\n", 0, error.start) + 1
         column = error.start - body.text.rfind("\n", 0, error.start)
-        message = f"The character at line {line}, column {column} cannot be encoded in {encoding.label}."
+        message = f"The character at line {line}, column {column} cannot be encoded in {label}."
         raise RequestError(
             errors.make_error("bad-request", message, "Use another character, or save the text as UTF-8.")
         ) from None

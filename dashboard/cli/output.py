@@ -153,11 +153,27 @@ def diff_values(api: Api, path: str, old: bytes, new: bytes, decoder: str = "aut
     diff = format_diff(old_text, new_text)
     if _normalize_appearance(old_text) == _normalize_appearance(new_text):
         finding = "The values look the same, but their bytes differ"
-    elif old and sides[0]["layers"][:-1] != sides[1]["layers"][:-1]:
+        byte_lines = []
+    elif old and new and _list_encodings(old, sides[0]) != _list_encodings(new, sides[1]):
         finding = "The encoding changes too"
+        byte_lines = [f"-{_format_first_bytes(old)}", f"+{_format_first_bytes(new)}"]
     else:
         return diff
-    return f"{diff}\n({finding}: {_describe_value(old, sides[0])}, then {_describe_value(new, sides[1])}.)".lstrip()
+    summary = f"({finding}: {_describe_value(old, sides[0])}, then {_describe_value(new, sides[1])}.)"
+    return "\n".join([diff, summary, *byte_lines]).lstrip()
+
+
+def _list_encodings(data: bytes, decoded: Json) -> list[str]:
+    """Return the labels of a value's layers from the inside out, without a format that is only text, such as JSON."""
+    *outer, content = (layer["label"] for layer in decoded["layers"])
+    if decoded["decoder"] == "number" and not re.fullmatch(rb"\s*[+-]?\d+\s*", data) and not outer:
+        return ["binary number"]
+    is_text = decoded["decoder"] in ("json", "xml", "yaml", "properties", "text", "url", "number")
+    return outer[::-1] if is_text else [content, *outer[::-1]]
+
+
+def _format_first_bytes(data: bytes, limit: int = 16) -> str:
+    return data[:limit].hex(" ").upper() + (" ..." if len(data) > limit else "")
 
 
 def _normalize_appearance(text: str) -> list[str]:
@@ -165,7 +181,9 @@ def _normalize_appearance(text: str) -> list[str]:
 
 
 def _describe_value(data: bytes, decoded: Json) -> str:
-    return f"{format_count(len(data), 'byte')} of {' in '.join(layer['label'] for layer in decoded['layers'][::-1])}"
+    labels = [layer["label"] for layer in decoded["layers"][::-1]]
+    encodings = _list_encodings(data, decoded)
+    return f"{format_count(len(data), 'byte')} of {' in '.join(encodings if len(encodings) == len(labels) else labels)}"
 
 
 def encode_data(data: bytes) -> Json:

@@ -432,12 +432,23 @@ def _replace(api: Api, znode: Znode, current: Json, data: bytes, decoder: str) -
     )
     if _is_json_document(old) and (error := _find_json_error(data)):
         note(f"Warning: This replaces valid JSON with invalid JSON: {error}.")
+    else:
+        _warn_if_syntax_breaks(api, znode.path, old, data)
     heading = f"Version {current['stat']['version']} of {znode.path} would be replaced:"
     if not approve(znode, current, heading, *diff.split("\n")):
         return False
     result = _send_data(api, current, data)
     write_result(result, f"Wrote version {result['stat']['version']} of {znode.path}.")
     return True
+
+
+def _warn_if_syntax_breaks(api: Api, path: str, old: bytes, new: bytes) -> None:
+    def decode(data: bytes, decoder: str) -> Any:
+        return api.send("POST", "/decode", {"path": path, "data": encode_data(data), "as": decoder})
+
+    syntax = decode(old, "auto")["decoder"]
+    if syntax in ("xml", "yaml") and (result := decode(new, syntax))["decoder"] != syntax:
+        note(f"Warning: This replaces valid {syntax.upper()}. {result['warning']}")
 
 
 def _send_data(api: Api, current: Json, data: bytes, *, dry_run: bool = False) -> Any:

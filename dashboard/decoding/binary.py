@@ -8,13 +8,26 @@ import io
 import json
 import re
 import struct
+import zlib
 from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 
 import cbor2
 import msgpack
 
-from dashboard.decoding.interface import MAX_DEPTH, Bytes, DecodeError, Result, Text, decode_printable, is_recognizable
+from dashboard.decoding.interface import (
+    MAGIC_NUMBERS,
+    MAX_DEPTH,
+    MAX_LAYERS,
+    MIN_AUTO_CONFIDENCE,
+    Bytes,
+    DecodeError,
+    Result,
+    Text,
+    decode_printable,
+)
+from dashboard.decoding.text import Properties, Yaml
 
 # MessagePack and CBOR are displayed as JSON. Values that JSON cannot express use CBOR's diagnostic notation (RFC 8949).
 
@@ -274,6 +287,7 @@ _SPACE = re.compile(rb"[ \t\r\n]+")
 _BASE64 = re.compile(rb"(?:[A-Za-z0-9+/]*|[A-Za-z0-9_-]*)={0,2}")
 _HEX = re.compile(rb"(?:0[xX])?[0-9A-Fa-f]+")
 _MIN_DETECTED_BYTES = 12
+_JSON_OR_XML = re.compile(r"""\s*(?:\{\s*".*}|\[\s*[\[{"\d].*]|<[?!A-Za-z_].*>)\s*""", re.DOTALL)
 
 
 class Base64:
@@ -286,7 +300,7 @@ class Base64:
         if len(data) < _MIN_DETECTED_BYTES or not starts_like_base64:
             return 0
         try:
-            return 0.75 if is_recognizable(_decode_base64(data)) else 0.2
+            return 0.75 if _has_structure(_decode_base64(data)) else 0.2
         except DecodeError:
             return 0
 
@@ -303,12 +317,34 @@ class HexDigits:
         if len(data) < _MIN_DETECTED_BYTES:
             return 0
         try:
-            return 0.8 if is_recognizable(_decode_hex(data)) else 0.2
+            return 0.8 if _has_structure(_decode_hex(data)) else 0.2
         except DecodeError:
             return 0
 
     def decode(self, data: bytes, limit: int) -> Result:
         return Bytes(_decode_hex(data))
+
+
+def _has_structure(data: bytes, max_layers: int = MAX_LAYERS) -> bool:
+    """Return whether decoded bytes have a format, such as JSON or gzip, that cannot have arisen by chance.
+
+    Printable text is not enough. For example, the number 447723456733 is also the hex form of "Dw#Eg3".
+    """
+    if data.startswith(MAGIC_NUMBERS):
+        # zlib's magic number has only two bytes, with which one hash in 20,000 starts.
+        with suppress(zlib.error):
+            return not data.startswith(b"x") or bool(zlib.decompressobj().decompress(data, 64))
+    text = decode_printable(data)
+    if text is None:
+        return False
+    if _JSON_OR_XML.fullmatch(text):
+        return True
+    if "\n" in text and any(each.detect(data, "") >= MIN_AUTO_CONFIDENCE for each in (Properties(), Yaml())):
+        return True
+    for decode in (_decode_hex, _decode_base64) if max_layers else ():
+        with suppress(DecodeError):
+            return _has_structure(decode(data), max_layers - 1)
+    return False
 
 
 def _decode_base64(data: bytes) -> bytes:

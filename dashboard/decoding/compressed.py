@@ -6,7 +6,14 @@ import zlib
 
 import cramjam
 
-from dashboard.decoding.interface import Bytes, DecodeError, Result, is_recognizable, trim_partial_character
+from dashboard.decoding.interface import (
+    MAGIC_NUMBERS,
+    Bytes,
+    DecodeError,
+    Result,
+    decode_printable,
+    trim_partial_character,
+)
 
 _GZIP_WBITS = 31
 _ZLIB_WBITS = 15
@@ -120,7 +127,8 @@ class Snappy:
             output = _decompress_block(data, 65_536)
         except DecodeError:
             return 0
-        return 0.7 if is_recognizable(output) else 0.2
+        is_recognizable = output.startswith(MAGIC_NUMBERS) or decode_printable(output) is not None
+        return 0.7 if is_recognizable and decode_printable(data) is None else 0.2
 
     def decode(self, data: bytes, limit: int) -> Result:
         if data.startswith(_SNAPPY_FRAMED_MAGIC):

@@ -16,15 +16,19 @@ from dashboard.decoding.interface import (
     DecodeError,
     Result,
     decode_printable,
-    decode_utf8,
     trim_partial_character,
 )
 
 _XML_ENCODING = re.compile(rb"<\?xml[^>]{1,100}\sencoding\s*=\s*[\"']([A-Za-z][A-Za-z0-9._-]{0,39})[\"']")
 
-_CONTROL_BYTE = re.compile(rb"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]")
 
-_GUESS_SAMPLE_BYTES = 4096
+def find_declared_codec(data: bytes) -> str | None:
+    """Return Python's name for the encoding in an XML declaration, or None if there is none or it is unknown."""
+    declaration = _XML_ENCODING.match(data)
+    try:
+        return codecs.lookup(declaration[1].decode()).name if declaration else None
+    except LookupError:
+        return None
 
 
 class Encoding:
@@ -43,19 +47,12 @@ class Encoding:
         self._codec_names = {codecs.lookup(alias).name for alias in (codec, *aliases)}
 
     def detect(self, data: bytes, path: str) -> float:
-        """Return the confidence that ``data`` uses this encoding, based on its byte order mark or XML declaration.
-
-        The XML declaration is ignored if the data is valid UTF-8.
-        """
+        """Return the confidence that ``data`` uses this encoding, based on its byte order mark or XML declaration."""
         if self._bom and data.startswith(self._bom) and len(data) % 2 == 0:
             return 0.97
-        declaration = _XML_ENCODING.match(data)
-        if declaration is None or decode_utf8(data) is not None:
-            return 0
-        try:
-            return 0.97 if codecs.lookup(declaration[1].decode()).name in self._codec_names else 0
-        except LookupError:
-            return 0
+        # ASCII needs no transcoding. A declaration that is readable as ASCII is not in UTF-16, whatever it names.
+        is_declared = find_declared_codec(data) in self._codec_names
+        return 0.97 if is_declared and not self._bom and not data.isascii() else 0
 
     def decode(self, data: bytes, limit: int) -> Result:
         try:
@@ -69,17 +66,10 @@ class Encoding:
         warning = "These bytes are also valid UTF-8." if is_ambiguous else ""
         return Bytes(trim_partial_character(encoded[:limit]), truncated=len(encoded) > limit, warning=warning)
 
-    def encode(self, text: str) -> bytes:
-        """Encode ``text``. Raise `UnicodeEncodeError` if it has a character that this encoding cannot represent."""
-        return text.encode(self.codec)
-
-
-_UTF_16_LE = Encoding("utf-16le", "UTF-16 (little-endian)", "utf-16-le", bom=codecs.BOM_UTF16_LE)
-_UTF_16_BE = Encoding("utf-16be", "UTF-16 (big-endian)", "utf-16-be", bom=codecs.BOM_UTF16_BE)
 
 ENCODINGS = (
-    _UTF_16_LE,
-    _UTF_16_BE,
+    Encoding("utf-16le", "UTF-16 (little-endian)", "utf-16-le", bom=codecs.BOM_UTF16_LE),
+    Encoding("utf-16be", "UTF-16 (big-endian)", "utf-16-be", bom=codecs.BOM_UTF16_BE),
     Encoding("gbk", "GBK", "gbk", "gb2312"),
     Encoding("gb18030", "GB18030", "gb18030"),
     Encoding("big5", "Big5", "cp950", "big5"),
@@ -93,33 +83,13 @@ ENCODINGS = (
     Encoding("latin1", "Latin-1 (Western)", "latin_1"),
 )
 
-
-# The candidate encodings for statistical analysis. UTF-16 is excluded because almost any byte sequence is valid UTF-16.
-# `guess_encoding` recognizes UTF-16 by its zero bytes instead.
-_GUESSABLE = {
-    codecs.lookup(encoding.codec).name: encoding for encoding in ENCODINGS if not encoding.codec.startswith("utf-16")
-}
-
-
-def needs_statistics(data: bytes) -> bool:
-    """Return whether `guess_encoding` needs statistical analysis, which takes several milliseconds."""
-    return _CONTROL_BYTE.search(data, 0, _GUESS_SAMPLE_BYTES) is None
+# UTF-16 is not guessed, because almost any bytes are valid in it.
+_GUESSABLE = {codecs.lookup(each.codec).name: each for each in ENCODINGS if not each.codec.startswith("utf-16")}
 
 
 def guess_encoding(data: bytes) -> Encoding | None:
-    """Return a plausible encoding of ``data``, if there is one."""
-    sample = data[:_GUESS_SAMPLE_BYTES]
-    if needs_statistics(data):
-        best = from_bytes(sample, cp_isolation=[encoding.codec for encoding in _GUESSABLE.values()]).best()
-        candidate = None if best is None else _GUESSABLE[codecs.lookup(best.encoding).name]
-    else:
-        # In UTF-16, the high byte of each ASCII character is zero.
-        zeros_at_even_offsets = sample[::2].count(0)
-        zeros_at_odd_offsets = sample[1::2].count(0)
-        if zeros_at_even_offsets == zeros_at_odd_offsets:
-            return None
-        candidate = _UTF_16_LE if zeros_at_odd_offsets > zeros_at_even_offsets else _UTF_16_BE
-    try:
-        return candidate if candidate and candidate.decode(data, len(data)) else None
-    except DecodeError:
+    """Return a plausible encoding of ``data``, if there is one. This takes several milliseconds."""
+    best = from_bytes(data, cp_isolation=list(_GUESSABLE)).best()
+    if best is None or decode_printable(best.output()) is None:
         return None
+    return _GUESSABLE.get(codecs.lookup(best.encoding).name)

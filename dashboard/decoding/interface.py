@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 import re
 from dataclasses import dataclass
 from typing import Protocol
@@ -106,25 +107,9 @@ def decode_printable(data: bytes) -> str | None:
     return None if decoded is None or _CONTROL_CHARACTER.search(decoded) else decoded
 
 
-def is_recognizable(data: bytes) -> bool:
-    """Return whether decoded bytes are text or a known format. If so, decoding is unlikely to have worked by chance."""
-    return data.startswith(MAGIC_NUMBERS) or (len(data) >= 4 and decode_printable(data) is not None)
-
-
 def trim_partial_character(data: bytes) -> bytes:
     """Remove the incomplete UTF-8 sequence that truncation may have left at the end."""
-    for tail_length in range(1, min(3, len(data)) + 1):
-        byte = data[-tail_length]
-        is_continuation_byte = byte & 0xC0 == 0x80
-        if not is_continuation_byte:
-            return data[:-tail_length] if _get_sequence_length(byte) > tail_length else data
-    return data
-
-
-def _get_sequence_length(first_byte: int) -> int:
-    """Return the length of the UTF-8 sequence that starts with this byte."""
-    if first_byte >= 0xF0:
-        return 4
-    if first_byte >= 0xE0:
-        return 3
-    return 2 if first_byte >= 0xC0 else 1
+    decoder = codecs.getincrementaldecoder("utf-8")("ignore")
+    decoder.decode(data[-3:])
+    incomplete, _ = decoder.getstate()
+    return data.removesuffix(incomplete)

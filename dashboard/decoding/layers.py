@@ -103,7 +103,7 @@ class LayeredDecoder:
         return msgspec.structs.replace(self._build_response(result, choices), guess=guess)
 
     def _guess_encoding(self) -> Choice | None:
-        if self._cheap_only and encodings.needs_statistics(self._data):
+        if self._cheap_only:
             raise WorkerRequiredError("guess")
         self._on_decoder(RAW.name)
         encoding = encodings.guess_encoding(self._data)
@@ -125,6 +125,9 @@ class LayeredDecoder:
         for confidence, decoder in candidates:
             if confidence < MIN_AUTO_CONFIDENCE or decoder in (TEXT, RAW):
                 return None
+            # XML that has been transcoded to UTF-8 still declares its original encoding.
+            if decoder in encodings.ENCODINGS and any(layer in encodings.ENCODINGS for layer in self._layers):
+                continue
             if result := self._try_decoder(decoder, data, report_error=False):
                 return result
         return None

@@ -124,6 +124,7 @@ class Yaml:
             raise DecodeError("Not valid UTF-8 text.")
         depth = 0
         has_collection = False
+        anchors = set()
         try:
             for event in yaml.parse(text, Loader=yaml.CSafeLoader):
                 if isinstance(event, yaml.CollectionStartEvent):
@@ -133,6 +134,11 @@ class Yaml:
                     depth -= 1
                 if depth > MAX_DEPTH:
                     raise DecodeError("The data is nested too deeply to parse.")
+                if isinstance(event, yaml.AliasEvent) and event.anchor not in anchors:
+                    line = f", line {event.start_mark.line + 1}" if event.start_mark else ""
+                    raise DecodeError(f"Invalid YAML: an alias has no anchor{line}.")
+                if isinstance(event, yaml.NodeEvent):
+                    anchors.add(event.anchor)
         except yaml.MarkedYAMLError as error:
             mark = error.problem_mark
             location = f", line {mark.line + 1}, column {mark.column + 1}" if mark else ""

@@ -1,4 +1,4 @@
-"""The XML decoder. It rejects document type declarations, so no entity is ever expanded or fetched."""
+"""The XML decoder. It shows references to entities as they are written, and fetches no external entity."""
 
 from __future__ import annotations
 
@@ -24,14 +24,16 @@ class Xml:
 
     def detect(self, data: bytes, path: str) -> float:
         start = data[:256].removeprefix(b"\xef\xbb\xbf").lstrip(b" \t\r\n")
-        if start.startswith((b"<?xml", b"<!--")):
+        if start.startswith((b"<?xml", b"<!--", b"<!DOCTYPE")):
             return 0.95
         starts_with_tag = start[:1] == b"<" and (start[1:2].isalpha() or start[1:2] == b"_")
         return 0.8 if starts_with_tag else 0
 
     def decode(self, data: bytes, limit: int) -> Result:
         """Indent the elements. The editor can save the result, so only the whitespace between them changes."""
-        text = _read_document(data)
+        text, has_doctype = _read_document(data)
+        if has_doctype:  # The document type can make the whitespace between elements significant.
+            return Text(text, "xml")
         lines = []
         length = 0
         for line in _indent(text, _build_tree(text), 0):
@@ -59,19 +61,12 @@ class _Node:
         return has_elements and not self.has_text and not _PRESERVES_SPACE.search(self.start_tag)
 
 
-def _read_document(data: bytes) -> str:
-    """Return the source text, or raise `DecodeError` unless it is well-formed."""
-
-    def reject_doctype(*declaration: object) -> None:
-        raise DecodeError(
-            "XML with a document type declaration is not parsed, because it could reference external entities."
-        )
-
+def _read_document(data: bytes) -> tuple[str, bool]:
+    """Return the source text and whether it declares a document type. Raise `DecodeError` unless it is well-formed."""
     # If the data is valid UTF-8, ignore the declared encoding, because an earlier decoder may have transcoded it.
     parser = expat.ParserCreate(None if decode_utf8(data) is None else "utf-8")
     parts: list[str] = []
     parser.DefaultHandler = parts.append
-    parser.StartDoctypeDeclHandler = reject_doctype
     try:
         parser.Parse(data, True)
     except expat.ExpatError as error:
@@ -79,7 +74,8 @@ def _read_document(data: bytes) -> str:
         raise DecodeError(f"Invalid XML: {reason}, line {error.lineno}, column {error.offset + 1}.") from None
     except (LookupError, ValueError):
         raise DecodeError("Invalid XML: unknown encoding.") from None
-    return re.sub(r"\r\n?", "\n", "".join(parts))  # As every parser does (XML 1.0, section 2.11).
+    text = re.sub(r"\r\n?", "\n", "".join(parts))  # As every parser does (XML 1.0, section 2.11).
+    return text, "<!DOCTYPE" in parts
 
 
 def _build_tree(text: str) -> list[_Node]:

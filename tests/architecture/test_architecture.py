@@ -335,8 +335,8 @@ def test_functions_are_not_assigned_to_other_objects() -> None:
     """Such an assignment is a dependency that no import shows. Pass the function as an argument, or use a signal."""
     assert find_assigned_functions("self.check: Callable | None = None\nsession.check = lambda: True") == [1, 2]
     found = {module for module, file in MODULES.items() if find_assigned_functions(file.read_text())}
-    # These modules assign only to the objects of libraries: expat and ssl. So does the Apprise worker, with setattr.
-    assert found == {"dashboard.decoding.xml", "zkbridge.runtime.server"}
+    # This module assigns only to an object of the ssl library. So does the Apprise worker, with setattr.
+    assert found == {"zkbridge.runtime.server"}
 
 
 def test_listed_modules_exist() -> None:

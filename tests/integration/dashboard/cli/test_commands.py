@@ -484,3 +484,13 @@ def test_saved_import_keeps_each_exclusion(cli: Client, zk: KazooClient, tmp_pat
     dry_run = cli.json(f"cp file:{file} /choice/target --exclude /choice/target/a --exclude /choice/target/c --dry-run")
     cli.text(f"jobs apply {dry_run['id']} --file {file} --yes")
     assert zk.get_children("/choice/target") == ["b"]
+
+
+def test_set_warns_of_another_encoding_and_of_broken_syntax(cli: Client, zk: KazooClient) -> None:
+    zk.create("/counter", (8080).to_bytes(4))
+    result = cli.run("set /counter 9090 --dry-run")
+    assert (
+        b"4 bytes of binary number, then 4 bytes of text.)\n-00 00 1F 90\n+39 30 39 30" in result.stdout + result.stderr
+    )
+    zk.create("/hosts", b"hosts: a")
+    assert b"Invalid YAML" in cli.run("set /hosts 'hosts: *.example.com' --dry-run").stderr

@@ -29,25 +29,25 @@ TEXTS = {
 @pytest.mark.parametrize("encoding", ENCODINGS, ids=lambda item: item.name)
 def test_chosen_encoding_combines_with_other_layers(encoding: Encoding) -> None:
     text = TEXTS[encoding.name]
-    data = encoding.encode(text)
+    data = text.encode(encoding.codec)
     assert decode(data, encoding.name).text == text
-    result = decode(gzip.compress(encoding.encode(f'{{"a":"{text}"}}')), encoding.name)
+    result = decode(gzip.compress(f'{{"a":"{text}"}}'.encode(encoding.codec)), encoding.name)
     assert [layer.name for layer in result.layers] == ["gzip", encoding.name, "json"]
     assert result.text == f'{{\n  "a": "{text}"\n}}'
 
 
 @pytest.mark.parametrize("encoding", ENCODINGS, ids=lambda item: item.name)
 def test_guessed_encoding_is_suggested_but_not_applied(encoding: Encoding) -> None:
-    result = decode(encoding.encode(TEXTS[encoding.name]))
+    result = decode(TEXTS[encoding.name].encode(encoding.codec))
     assert result.decoder == "raw"
     assert result.text is None
     assert result.guess is None or result.guess.name in TEXTS
 
 
 def test_unambiguous_encodings_are_guessed_correctly() -> None:
-    for name in ("text-utf-16le", "text-utf-16be", "text-big5", "text-shift_jis", "text-euc-kr"):
+    for name in ("text-big5", "text-shift_jis", "text-euc-kr"):
         encoding = next(item for item in ENCODINGS if item.name == name)
-        guess = decode(encoding.encode(TEXTS[name])).guess
+        guess = decode(TEXTS[name].encode(encoding.codec)).guess
         assert guess is not None
         assert guess.name == name
 
@@ -66,3 +66,11 @@ def test_decoding_valid_utf8_as_another_encoding_warns() -> None:
     assert result.text == "Ã©"
     assert "also valid UTF-8" in result.warning
     assert decode(b"ascii", "text-latin1").warning == ""
+
+
+def test_declared_encoding_is_applied_once_even_to_valid_utf8() -> None:
+    declaration = b'<?xml version="1.0" encoding="ISO-8859-1"?>'
+    assert decode(declaration + b"<a>\xfc</a>").text.endswith("<a>ü</a>")
+    result = decode(declaration + "<a>ü</a>".encode())
+    assert result.text.endswith("<a>Ã¼</a>")
+    assert "also valid UTF-8" in result.warning

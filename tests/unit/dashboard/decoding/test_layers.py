@@ -8,6 +8,8 @@ import json
 
 import msgpack
 import pytest
+from hypothesis import example, given
+from hypothesis import strategies as st
 
 from dashboard.decoding.builtin import BUILTIN_DECODERS
 from dashboard.decoding.interface import MAX_OUTPUT_BYTES, Bytes, Result, Text
@@ -115,11 +117,33 @@ def test_lone_java_string_is_shown_in_full(tag: bytes, length_bytes: int, length
     assert decode(b"\xac\xed\0\5" + tag + length.to_bytes(length_bytes) + string.encode()).text.endswith(string)
 
 
-def test_xml_doctype_is_rejected() -> None:
-    data = b'<!DOCTYPE a [<!ENTITY f SYSTEM "file:///etc/passwd">]><a>&f;</a>'
-    result = decode(data, "xml")
-    assert result.text == data.decode()
-    assert "document type declaration" in result.warning
+def test_xml_with_a_doctype_is_shown_as_written() -> None:
+    data = b'<!DOCTYPE a [<!ENTITY f SYSTEM "secret.txt"> <!ENTITY g "text">]><a><b>&f;&g;</b></a>'
+    result = decode(data)
+    assert (result.language, result.text, result.warning) == ("xml", data.decode(), "")
+    assert "mismatched tag" in decode(data.replace(b"</b>", b""), "xml").warning
+
+
+@given(st.from_regex(r"[0-9]{12,20}|[0-9a-f]{12,40}|[0-9A-Za-z+/_-]{12,40}", fullmatch=True))
+@example("447723456733")
+@example("cGFzc3dvcmQxMjM0")
+@example("789c" + "f" * 28)
+@example(" |" + "x" * 32)  # This is also a snappy block.
+def test_readable_text_is_shown_as_it_is_stored(text: str) -> None:
+    result = decode(text.encode())
+    assert layer_names(result) in (["text"], ["number"])
+    assert result.text.partition("\n")[0] == text
+
+
+@pytest.mark.parametrize("content", [b"<a><b/></a>", b"[1, 2, 3, 4]", b"host=db1\npool=10", b"host: db1\npool: 10"])
+def test_base64_and_hex_are_detected_around_a_structure(content: bytes) -> None:
+    assert layer_names(decode(base64.b64encode(content))) == ["base64", *layer_names(decode(content))]
+    assert layer_names(decode(content.hex().encode())) == ["hex", *layer_names(decode(content))]
+
+
+def test_yaml_alias_needs_an_anchor() -> None:
+    assert "no anchor, line 2" in decode(b"a: &x 1\nb: *y\n", "yaml").warning
+    assert decode(b"a: &x 1\nb: *x\n", "yaml").warning == ""
 
 
 def test_xml_preserves_significant_whitespace() -> None:
