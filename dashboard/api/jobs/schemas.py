@@ -138,6 +138,7 @@ class Parameters(Message, frozen=True, forbid_unknown_fields=True):
     uncertain_acls: UncertainAcls | None = None
     pattern: str | None = None
     syntax: str | None = None
+    match_decoded: bool | None = None
     older_than_seconds: int | None = None
     keep_newest: int | None = None
     depth: int | None = None
@@ -224,6 +225,8 @@ class FilteredDeleteRequest(JobRequest, frozen=True):
     """Selects znodes by name. The pattern must match the whole name."""
     syntax: Literal["glob", "regex"] = "glob"
     """The syntax of `pattern`."""
+    match_decoded: bool | None = None
+    """If a name is an encoded URL, as in Dubbo, let `pattern` also match its decoded form."""
     older_than_seconds: Count | None = None
     """The minimum time since the last write to the znode or a descendant, and since a child came or went."""
     undated: UndatedMatches = "fail"

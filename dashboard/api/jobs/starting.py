@@ -130,8 +130,13 @@ async def delete_filtered(request: ApiRequest, body: FilteredDeleteRequest) -> J
     if not (body.pattern or body.older_than_seconds or body.keep_newest):
         hint = "Set pattern, older_than_seconds or keep_newest."
         raise RequestError(errors.make_error("bad-request", "The filter is empty.", hint))
+    match_decoded = bool(body.match_decoded)
+    pattern = None
     try:
-        pattern = await asyncio.to_thread(compile_name_pattern, body.pattern, body.syntax) if body.pattern else None
+        if body.pattern:
+            pattern = await asyncio.to_thread(
+                compile_name_pattern, body.pattern, body.syntax, match_decoded=match_decoded
+            )
     except InvalidTopicError as error:
         raise RequestError(errors.make_error("bad-request", error.info.message, error.info.hint)) from None
     delete_filter = DeleteFilter(
@@ -142,6 +147,7 @@ async def delete_filtered(request: ApiRequest, body: FilteredDeleteRequest) -> J
         body.recursive,
         body.include_ephemerals,
         body.undated,
+        match_decoded,
     )
     parameters = _extract_parameters(body)
 

@@ -9,6 +9,7 @@ from typing import Any
 
 import msgspec
 
+from zkbridge.common.url_names import name_contains
 from zkbridge.features.applications.detector import ApplicationDetector
 from zkbridge.mirror.tree import LogReader, TreeReader
 from zkbridge.model.observations import format_hex, parse_hex
@@ -121,7 +122,7 @@ class SortedChildren:
             return
         children = self._tree.children(self._path)
         for name in self._pending:
-            packed = children.get(name) if self._name_filter in name else None
+            packed = children.get(name) if name_contains(name, self._name_filter) else None
             key = None if packed is None else _sort_key(self._order, name, packed)
             if key == self._key_of.get(name):
                 # Most writes do not change the sort key. Skip them, because modifying a long list is expensive.
@@ -136,15 +137,15 @@ class SortedChildren:
 
     def _rebuild(self) -> None:
         order = self._order
-        name_filter = self._name_filter
         children = self._tree.children(self._path)
+        matches = (
+            [name for name in children if name_contains(name, self._name_filter)] if self._name_filter else children
+        )
         if order == "name":  # Fast path for the default order, in which each name is its own key.
-            self._keys = sorted(name for name in children if name_filter in name) if name_filter else sorted(children)
+            self._keys = sorted(matches)
             self._key_of = dict(zip(self._keys, self._keys, strict=True))
         else:
-            self._key_of = {
-                name: _sort_key(order, name, packed) for name, packed in children.items() if name_filter in name
-            }
+            self._key_of = {name: _sort_key(order, name, children[name]) for name in matches}
             self._keys = sorted(self._key_of.values())
         self._pending = set()
 
@@ -249,7 +250,9 @@ class ChildrenTopic:
         """Build the topic's value for the page of children in ``names``. ``total`` counts the matches on all pages."""
         path = query.path
         deleted = {
-            name: tombstone for name, tombstone in self._deleted.children_of(path).items() if query.name_filter in name
+            name: tombstone
+            for name, tombstone in self._deleted.children_of(path).items()
+            if name_contains(name, query.name_filter)
         }
         parent = self._tree.get(path)
         if parent is None:

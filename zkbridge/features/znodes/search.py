@@ -16,6 +16,7 @@ from urllib.parse import unquote_to_bytes
 import msgspec
 
 from zkbridge.common.patterns import SearchTarget, bad_query, compile_regex, compile_text, glob_to_regex
+from zkbridge.common.url_names import URL_SCHEME_PATTERN
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.znode import STAT, displayed_kind, join
 from zkbridge.protocol import prefixes, topics
@@ -35,7 +36,7 @@ _REGEX_TOKEN = re.compile(r"\\Q.*?(?:\\E|$)|\\.|\[\^?\]?(?:\\.|\[:\w*:\]|[^\]\\]
 _LINE_ANCHORS = {"\\A": "^", "\\z": "$"}
 
 # The name of a znode such as Dubbo's. The front end's counterpart is `decodeUrlName`.
-_ENCODED_URL = re.compile(rb"/[a-z][a-z0-9+.-]{0,30}(?::|%3A)%2F%2F[^/]*", re.IGNORECASE)
+_ENCODED_URL = re.compile(f"/{URL_SCHEME_PATTERN}[^/]*".encode(), re.IGNORECASE)
 # Replacing these first makes decoding several times faster.
 _COMMON_ESCAPES = [(b"%%%02X" % character, bytes([character])) for character in b":/?=&,"]
 

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
+from zkbridge.common.url_names import name_contains
 from zkbridge.features.applications.detector import ApplicationDetector
 from zkbridge.features.znodes.children_topic import (
     ChildrenQuery,
@@ -156,7 +157,9 @@ class View:
         if key not in self._sorted:
             names: list[str] = []
             for start in range(0, len(self.names), SORT_RUN_SIZE):
-                names += [name for name in self.names[start : start + SORT_RUN_SIZE] if query.name_filter in name]
+                names += [
+                    name for name in self.names[start : start + SORT_RUN_SIZE] if name_contains(name, query.name_filter)
+                ]
                 await asyncio.sleep(0)
             queries = (parse_children_query(topic) for topic in self.topics.values() if topic.name == "children")
             in_use = {(other.order, other.name_filter) for other in queries}

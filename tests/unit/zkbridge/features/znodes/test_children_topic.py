@@ -66,6 +66,15 @@ def test_offset_limit_and_filter_select_the_children() -> None:
     assert children_of(cluster, path="/p", offset=100).order == []
 
 
+def test_filter_matches_the_stored_or_the_decoded_url() -> None:
+    cluster = SimulatedCluster(lab=False)
+    name = "dubbo%3A%2F%2F10.1.3.42%3A20880%2FShop"
+    for child in (name, "other%3A20880"):
+        cluster.put(f"/p/{child}")
+    for text in ("42%3A20880", ":20880"):
+        assert children_of(cluster, path="/p", filter=text).order == [name]
+
+
 def test_missing_parent_is_reported_as_not_existing() -> None:
     assert children_of(SimulatedCluster(), path="/nowhere") == Children("/nowhere", False, 0, 0, [], {})
 
