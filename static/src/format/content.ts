@@ -8,7 +8,7 @@ const MAX_DEPTH = 200;
 const MAX_OUTPUT_LENGTH = 16_000_000;
 
 /** Matches one JSON token: a string, a punctuation character, or a literal such as a number. */
-const TOKEN = /"(?:[^"\\]|\\.)*"|[[\]{},:]|[^\s[\]{},:"]+/g;
+export const JSON_TOKEN = /"(?:[^"\\]|\\.)*"|[[\]{},:]|[^\s[\]{},:"]+/g;
 
 /**
  * Pretty-prints a JSON object or array. Returns null for any other text, or if the result would exceed the limits.
@@ -25,7 +25,7 @@ export function formatJson(text: string): string | null {
   let output = "";
   let depth = 0;
   let previous = "";
-  for (const token of text.match(TOKEN) ?? []) {
+  for (const token of text.match(JSON_TOKEN) ?? []) {
     const isClosing = token === "}" || token === "]";
     const followsOpening = previous === "{" || previous === "[";
     if (isClosing) depth -= 1;
@@ -79,16 +79,34 @@ export function detectContent(base64: string, { isTruncated = false } = {}): Dat
 
 /** Returns the text without its byte order mark, or null if it is not UTF-8. */
 function decodeUtf8(bytes: Uint8Array, isTruncated: boolean): string | null {
-  // Truncation can leave up to three bytes of an incomplete character at the end, so try decoding without them.
-  const maxDroppedBytes = isTruncated ? 3 : 0;
-  for (let droppedBytes = 0; droppedBytes <= maxDroppedBytes; droppedBytes += 1) {
-    try {
-      return new TextDecoder("utf-8", { fatal: true }).decode(bytes.subarray(0, bytes.length - droppedBytes));
-    } catch {
-      continue;
-    }
+  try {
+    // With `stream`, an incomplete character at the end is held back.
+    return new TextDecoder("utf-8", { fatal: true }).decode(bytes, { stream: isTruncated });
+  } catch {
+    return null;
   }
-  return null;
+}
+
+/**
+ * Returns the encoding in the text's XML declaration, or "". UTF-16 and UTF-32 are ignored, because .NET declares UTF-16
+ * for any XML that it writes to a string.
+ */
+export function findDeclaredCharset(text: string): string {
+  return /^<\?xml[^>]{1,100}\sencoding\s*=\s*["'](?!utf-?(?:16|32))([\w.-]{1,40})["']/i.exec(text)?.[1] ?? "";
+}
+
+export function isUtf8OrUndeclared(charset: string): boolean {
+  return /^(?:utf-?8)?$/i.test(charset);
+}
+
+/** Guesses a syntax from a znode's name and the start of its text, which need not be valid. */
+export function guessSyntax(name: string, text: string): "json" | "xml" | "yaml" | "properties" | "text" {
+  const start = text.slice(0, 4_000).replace(/^(?:\s*#.*\n)*\s*/, "");
+  // Other text after "[" suggests a log line, or the section of an INI file.
+  if (name.endsWith(".json") || /^(?:\{|\[\s*(?:[[{"]|[\d.]+\s*,))/.test(start)) return "json";
+  if (name.endsWith(".xml") || /^<[?!\p{L}_]/u.test(start)) return "xml";
+  if (name.endsWith(".properties") || /^[A-Za-z_][\w.$/-]*[ \t]*=(?![=\s]*$)/.test(start)) return "properties";
+  return /\.ya?ml$/.test(name) || /^(?:---|[a-z_][\w.$/-]*:)\s/.test(start) ? "yaml" : "text";
 }
 
 /** Whether two texts differ at most in line endings, trailing spaces, or the composition of their characters. */

@@ -74,7 +74,7 @@ export function renderTextRun({ text, isEscaped }: TextRun): TemplateResult | st
   return isEscaped ? html`<span class="escape-sequence">${text}</span>` : text;
 }
 
-/** The bridge's search has the same pattern. */
+/** zkbridge/common/url_names.py has the same pattern. */
 const ENCODED_URL = /^\/?[a-z][a-z0-9+.-]{0,30}(?::|%3A)%2F%2F/i;
 
 /** Decodes a znode name that is an encoded URL, as in Dubbo. The result is only for display, and is not escaped. */
@@ -84,6 +84,11 @@ export function decodeUrlName(name: string): string {
   } catch {
     return name; // It has a stray "%".
   }
+}
+
+/** Whether the stored or the shown name contains `text`. */
+export function nameContains(name: string, text: string): boolean {
+  return name.includes(text) || decodeUrlName(name).includes(text);
 }
 
 export function decodeUrlPath(path: string): string {

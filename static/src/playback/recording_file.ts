@@ -1,5 +1,6 @@
 // Reads the data of a recording file, which is a standalone HTML page that replays a period of a cluster's history.
 import type { RecordingOverview, RecordingSegment } from "../api/endpoints";
+import { nameContains } from "../format/names";
 import { isUnder } from "../format/paths";
 import { sequenceNumber } from "../format/sequential_names";
 import type { Children, ChildRow, Scenario, Step } from "../live/protocol";
@@ -190,7 +191,7 @@ function paginateChildren(allChildren: AllChildren, query: URLSearchParams): Chi
   const filter = query.get("filter") ?? "";
   const offset = Number(query.get("offset") ?? 0);
   const limit = Number(query.get("limit") ?? CHILD_ROWS);
-  const rows = Object.values(allChildren.rows).filter(({ name }) => name.includes(filter));
+  const rows = Object.values(allChildren.rows).filter(({ name }) => nameContains(name, filter));
   const sorted = rows
     .map((row) => ({ row, key: getSortKey(row) }))
     .sort((a, b) => {
@@ -200,7 +201,7 @@ function paginateChildren(allChildren: AllChildren, query: URLSearchParams): Chi
     });
   const pageRows = sorted.slice(offset, offset + limit).map(({ row }) => row);
   const deletedChildren = Object.fromEntries(
-    Object.entries(allChildren.deleted ?? {}).filter(([name]) => name.includes(filter)),
+    Object.entries(allChildren.deleted ?? {}).filter(([name]) => nameContains(name, filter)),
   );
   return {
     ...allChildren,

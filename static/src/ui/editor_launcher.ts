@@ -21,13 +21,19 @@ export interface TextViewer {
 
 export type ViewerLoader = () => Promise<new (container: HTMLElement) => TextViewer>;
 
-export type FieldSyntax = "json" | "xml" | "text" | "hex";
+export type FieldSyntax = "json" | "xml" | "yaml" | "properties" | "text" | "hex";
+
+export interface FieldIssue {
+  line: number;
+  message: string;
+}
 
 /** The editor's text area, as a field of another form. */
 export interface FieldEditor {
   readonly text: string;
   readonly syntax: string;
   setSyntax(syntax: FieldSyntax): void;
+  findIssues(): Promise<readonly FieldIssue[]>;
   destroy(): void;
 }
 
@@ -36,7 +42,7 @@ interface FieldEditorOptions {
   syntax: FieldSyntax;
   eol: string;
   onChange: () => void;
-  onValidate: (issues: readonly { line: number; message: string }[]) => void;
+  onValidate: (issues: readonly FieldIssue[]) => void;
 }
 
 export type FieldLoader = () => Promise<new (container: HTMLElement, options: FieldEditorOptions) => FieldEditor>;
@@ -55,6 +61,8 @@ export interface EarlierValue {
   data: Uint8Array | null;
   /** Names the value in the review, such as "Value of version 3". */
   label: string;
+  /** The version that replaced `data`, if only that save is to be undone. Later writes are then merged. */
+  undoneSave?: { version: number; mzxid: string; data: Uint8Array };
 }
 
 /**

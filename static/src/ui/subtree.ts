@@ -65,6 +65,8 @@ const REFRESH_DELAY_FACTOR = 20;
 export class SubtreeCounter implements ReactiveController {
   private readonly sizes = new Map<string, SubtreeSize>();
   private readonly errors = new Map<string, ErrorInfo>();
+  /** Resolves when the first count has ended. */
+  firstCount: Promise<void> = Promise.resolve();
   private timer: ReturnType<typeof setTimeout> | undefined;
 
   /**
@@ -103,7 +105,7 @@ export class SubtreeCounter implements ReactiveController {
 
   hostConnected(): void {
     // The first round counts the missing sizes even if refreshing is off.
-    void this.poll((path) => !this.sizes.has(path) || this.shouldRefresh());
+    this.firstCount = this.poll((path) => !this.sizes.has(path) || this.shouldRefresh());
   }
 
   hostDisconnected(): void {

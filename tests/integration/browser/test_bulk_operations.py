@@ -153,3 +153,14 @@ def test_upload_rejects_path_traversal_and_previews_valid_zip(
     press_button(operator, f"{ROOT_PATH}/file")
     expect(operator.find(".value-diff-data")).to_contain_text(re.compile("old value.*new value"))
     assert list_children(client) == ["file"]
+
+
+def test_filters_match_the_shown_name(operator: Page, client: KazooClient) -> None:
+    for number in range(30, 60):
+        client.create(f"{ROOT_PATH}/dubbo%3A%2F%2F10.1.3.{number}%3A20880%2Forg.Shop")
+    operator.open(znode_url(ROOT_PATH))
+    expect(operator.find(".first-children")).to_contain_text("dubbo://10.1.3.42:20880/org.Shop")
+    choose_action(operator, "Delete…")
+    press_button(operator, "Delete only some children")
+    operator.tab.keyboard.type("*10.1.3.42:20880/*\n")
+    expect(dialog(operator)).to_contain_text("1 znode would be deleted.")

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 from kazoo.security import Permissions
-from playwright.sync_api import FilePayload, Locator, StorageState, expect
+from playwright.sync_api import FilePayload, Locator, Route, StorageState, expect
 
 from tests.integration.browser.conftest import OpenPage
 from tests.integration.browser.demo import Demo
@@ -175,6 +175,38 @@ def test_acl_is_described_and_editable(operator: Page, demo: Demo) -> None:
             ("world", "anyone", Permissions.ALL),
             ("digest", "bob", Permissions.READ),
         ]
+
+
+def test_acl_tab_follows_a_recursive_change(operator: Page, demo: Demo) -> None:
+    with demo.zookeeper() as client:
+        client.ensure_path(f"{ROOT_PATH}/acl-tree/child")
+    operator.open(znode_url(f"{ROOT_PATH}/acl-tree"))
+    operator.tab.get_by_role("tab", name="ACL").click()
+    expect(operator.find(".acl")).to_contain_text("Anyone has all permissions.")
+    choose_action(operator, "Edit ACL")
+    form = dialog(operator)
+    form.get_by_role("button", name="Add entry").click()
+    form.get_by_label("Username of entry 2").fill("bob")
+    form.get_by_label("Password of entry 2").fill("secret")
+    form.get_by_label("Apply recursively").check()
+    form.get_by_label("To confirm").fill(f"{ROOT_PATH}/acl-tree")
+    operator.button("Dry run").click()
+    form.locator(".btn-main, .btn-danger").last.click()
+    expect(operator.find(".inspector .acl")).to_contain_text("digest:bob")
+
+
+def test_enter_renames_while_the_znodes_are_being_counted(operator: Page, demo: Demo) -> None:
+    with demo.zookeeper() as client:
+        client.ensure_path(f"{ROOT_PATH}/counted")
+        counts: list[Route] = []
+        operator.open(znode_url(f"{ROOT_PATH}/counted")).tab.route(
+            "**/api/subtree?*", lambda route: counts.append(route)
+        )
+        choose_action(operator, "Rename or move")
+        expect(dialog(operator)).to_contain_text("Counting…")
+        operator.tab.keyboard.type("renamed\n")
+        operator.wait_until("the count is requested", lambda: counts)[0].continue_()
+        operator.wait_until("the znode is renamed", lambda: client.exists(f"{ROOT_PATH}/renamed"))
 
 
 @pytest.mark.thorough

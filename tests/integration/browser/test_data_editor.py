@@ -58,7 +58,7 @@ def test_json_is_formatted_validated_and_saved(operator: Page, client: KazooClie
     expect(dialog).to_contain_text("There are no changes to save.")
     assert client.get(path)[1].version == 0
     type_at_end(operator, "x")
-    expect(dialog.locator(".edit-issue")).to_contain_text("Line 5, column 1 JSON can have only one value")
+    expect(dialog.locator(".edit-issue")).to_contain_text("Line 5, column 1 This is not a JSON value")
     operator.tab.keyboard.press("ControlOrMeta+s")
     expect(dialog).to_contain_text("Syntax error in JSON.")
     button(dialog, "Go to error").click()
@@ -118,11 +118,11 @@ def test_concurrent_change_is_reported_with_diff(operator: Page, client: KazooCl
     expect(dialog.locator(".cm-merge-b .cm-line")).to_have_text("first mine")
     assert client.get(path)[0] == b"theirs"
     operator.tab.keyboard.press("Escape")
-    expect(dialog).to_contain_text("Merged the changes from version 1.")
+    expect(dialog).to_contain_text("Version 1 conflicts with your edits.")
     expect(dialog).not_to_contain_text("Close without saving?")
     client.set(path, b"others")
     expect(dialog).to_contain_text("Changed to version 2")
-    button(dialog, "Show diff").click()
+    button(dialog, "Show conflict").click()
     expect(dialog.locator(".cm-merge-a .cm-line")).to_have_text("others")
     button(dialog, "Use version 2").click()
     expect(dialog.locator(".cm-line")).to_have_text("others")
@@ -137,6 +137,69 @@ def test_concurrent_change_is_reported_with_diff(operator: Page, client: KazooCl
     client.sync(ROOT_PATH)
     data, stat = client.get(path)
     assert (data, stat.version) == (b"first mine", 4)
+
+
+def replace_text(page: Page, text: str) -> None:
+    page.tab.keyboard.press("ControlOrMeta+a")
+    # Typing over highlighted text makes Chromium try to copy its style, which the security policy logs as an error.
+    page.tab.keyboard.press("Backspace")
+    page.tab.keyboard.insert_text(text)
+
+
+def test_save_and_its_undo_keep_the_changes_of_another_client(operator: Page, client: KazooClient) -> None:
+    path = f"{ROOT_PATH}/merged"
+    client.create(path, b"host: db1\npool: 10\ntimeout: 30\n")
+    dialog = open_editor(operator, path)
+    replace_text(operator, "host: db1\npool: 25\ntimeout: 30\n")
+    client.set(path, b"host: db1\npool: 10\ntimeout: 99\n")
+    expect(dialog).to_contain_text("Changed to version 1")
+    review_and_save(dialog)
+    expect(dialog).to_have_count(0)
+    client.sync(path)
+    assert client.get(path)[0] == b"host: db1\npool: 25\ntimeout: 99\n"
+    client.set(path, b"host: db2\npool: 25\ntimeout: 99\n")
+    button(operator.find(".toasts"), "Undo").click()
+    expect(dialog).to_contain_text("Version 3 changed line 1.")
+    button(dialog, "Save").click()
+    expect(dialog).to_have_count(0)
+    client.sync(path)
+    assert client.get(path)[0] == b"host: db2\npool: 10\ntimeout: 99\n"
+
+
+@pytest.mark.parametrize(
+    ("stored", "typed", "syntax"),
+    [
+        ('{"pool": 10}', '{"pool": 11,,,}', "JSON"),
+        ("<!DOCTYPE a><a/>", "<!DOCTYPE a><a><!-- x <!-- y --><b/></a>", "XML"),
+        ("", "hosts: *.example.com", "YAML"),
+    ],
+    ids=["json", "xml", "yaml"],
+)
+def test_text_is_parsed_when_it_is_saved(
+    operator: Page, client: KazooClient, stored: str, typed: str, syntax: str
+) -> None:
+    path = client.create(f"{ROOT_PATH}/checked", stored.encode())
+    dialog = open_editor(operator, path)
+    replace_text(operator, typed)
+    operator.tab.keyboard.press("ControlOrMeta+s")
+    expect(dialog).to_contain_text(f"Syntax error in {syntax}.")
+
+
+@pytest.mark.parametrize("charset", ["ISO-8859-1", "ISO-8859-15"])
+def test_xml_is_saved_in_its_declared_encoding(operator: Page, client: KazooClient, charset: str) -> None:
+    document = f'<?xml version="1.0" encoding="{charset}"?><a>%s</a>'
+    path = client.create(f"{ROOT_PATH}/declared", (document % "x").encode())
+    for letters in ("ü", "üé"):
+        dialog = open_editor(operator, path)
+        replace_text(operator, document % "北")
+        operator.expected_errors = {"400"}
+        button(dialog, "Review").click()
+        expect(dialog).to_contain_text("cannot be encoded")
+        replace_text(operator, document % letters)
+        review_and_save(dialog)
+        expect(dialog).to_have_count(0)
+        client.sync(path)
+        assert client.get(path)[0] == (document % letters).encode(charset)
 
 
 @pytest.mark.thorough

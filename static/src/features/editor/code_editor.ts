@@ -14,15 +14,12 @@ import {
 } from "@codemirror/view";
 import { editorTheme } from "./editor_theme";
 import { hexColumns } from "./hex";
-import { languageSupport, newlineSeparator, type Syntax, type SyntaxIssue } from "./syntax";
+import { languageSupport, newlineSeparator, type LocatedIssue, type Syntax, type SyntaxIssue } from "./syntax";
 import { findSyntaxIssues } from "./syntax_tools";
 
 const LINT_DELAY_MS = 350;
-
-export interface LocatedIssue extends SyntaxIssue {
-  line: number;
-  column: number;
-}
+/** Longer YAML and XML are parsed only on saving, because that would block the page while the user types. */
+const MAX_LINTED_LENGTH = 200_000;
 
 interface CodeEditorOptions {
   text: string;
@@ -82,6 +79,11 @@ export class CodeEditor {
     this.eol = eol;
     this.view.setState(this.createState(text));
     forceLinting(this.view);
+  }
+
+  /** Parses the current text. The marks in the editor lag behind it. */
+  findIssues(): Promise<LocatedIssue[]> {
+    return findSyntaxIssues(this.text, this.syntax, this.eol);
   }
 
   setReadOnly(isReadOnly: boolean): void {
@@ -148,14 +150,9 @@ export class CodeEditor {
   }
 
   private async lint(state: EditorState, syntax: Syntax): Promise<Diagnostic[]> {
-    const issues = (await findSyntaxIssues(state, syntax)).map((issue) => locateIssue(issue, state));
-    this.options.onValidate(issues);
+    const isSlow = state.doc.length > MAX_LINTED_LENGTH && (syntax === "yaml" || syntax === "xml");
+    const issues = isSlow ? [] : await findSyntaxIssues(state.doc.toString(), syntax);
+    if (state.doc === this.view.state.doc) this.options.onValidate(issues);
     return issues.map(({ from, to, message }) => ({ from, to, message, severity: "error" }));
   }
-}
-
-function locateIssue(issue: SyntaxIssue, { doc }: EditorState): LocatedIssue {
-  const from = Math.min(issue.from, doc.length);
-  const line = doc.lineAt(from);
-  return { ...issue, from, to: Math.min(issue.to, doc.length), line: line.number, column: from - line.from + 1 };
 }

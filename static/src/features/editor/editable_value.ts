@@ -3,14 +3,25 @@ import type { ApiClient } from "../../api/client";
 import { AUTO_DECODER, type DecodedData, parseDecodedData } from "../../api/decoded_data";
 import type { EncodeRequest } from "../../api/endpoints";
 import { fromBase64, toBase64 } from "../../format/bytes";
+import { findDeclaredCharset, guessSyntax, isUtf8OrUndeclared } from "../../format/content";
 import { capitalize } from "../../format/text";
 import { getPreferredDecoder } from "../../ui/decoder_preferences";
-import { type CharsetEncoder, describeEncodings, EncodeError, type EncodingLayer, removeEncodings } from "./encodings";
+import {
+  applyEncodings,
+  createDeclaredLayer,
+  isCharset,
+  type CharsetEncoder,
+  describeEncodings,
+  EncodeError,
+  type EncodingLayer,
+  removeEncodings,
+} from "./encodings";
 import { formatHexLines, parseHexLines } from "./hex";
 import { type Syntax, SYNTAXES } from "./syntax";
 import {
   decodeText,
   encodeText,
+  escapeNonAscii,
   expandSingleLineJson,
   isPrintable,
   type TextLayout,
@@ -42,6 +53,30 @@ export function toContentBytes({ text, syntax, layout }: ValueText): Uint8Array 
   if (syntax === "hex") return parseHexLines(text).bytes;
   const storedText = toStoredText(text, layout);
   return storedText === null ? null : encodeText({ text: storedText, bom: layout?.bom ?? false });
+}
+
+/**
+ * Adapts a value so that its reader understands the characters that were typed: properties get escapes if they already
+ * have some, and XML gets the encoding that it now declares.
+ */
+export function prepareForSaving(value: EditableValue, encodeCharset: CharsetEncoder): EditableValue {
+  const { text, syntax, layout, encodings } = value;
+  if (syntax === "properties" && layout?.usesEscapes) return { ...value, text: escapeNonAscii(text) };
+  const charset = findDeclaredCharset(text);
+  // A byte order mark outranks the declaration. Under an unchanged declaration, the stored characters keep their bytes.
+  const isUtf16 = encodings.some(({ name }) => name.includes("utf-16"));
+  if (!layout || layout.bom || isUtf16 || charset === layout.declaredCharset) return value;
+  const outerLayers = encodings.filter((layer) => !isCharset(layer));
+  if (isUtf8OrUndeclared(charset)) return { ...value, encodings: outerLayers };
+  const isAscii = !/[\u0080-\uffff]/.test(text);
+  return isAscii ? value : { ...value, encodings: [...outerLayers, createDeclaredLayer(charset, encodeCharset)] };
+}
+
+/** Returns the bytes to store, or throws `EncodeError`. */
+export async function encodeValue(value: EditableValue): Promise<Uint8Array> {
+  const content = toContentBytes(value);
+  if (!content) throw new EncodeError("the text has a syntax error.");
+  return applyEncodings(content, value.encodings);
 }
 
 /** Shows the same bytes in another syntax. Returns null if that is impossible. */
@@ -91,14 +126,22 @@ export async function openValue(
   data: Uint8Array,
   decoded: DecodedData | null,
   encodeCharset: CharsetEncoder,
+  path = "",
 ): Promise<OpenedValue> {
   const encodingLayers = decoded?.layers.slice(0, -1) ?? [];
   const formatLayer = decoded?.layers.at(-1);
-  const content = await removeEncodings(data, encodingLayers, encodeCharset);
+  let content = await removeEncodings(data, encodingLayers, encodeCharset);
   if (!content) {
     // The editor could not apply one of the encodings again when saving.
     const notice = encodedNotice(encodingLayers, "Zooscope cannot reproduce that encoding exactly");
     return openAsPlainText(data, notice) ?? openAsHex(data, notice);
+  }
+
+  // The server has no decoder for some character sets that XML can declare, such as ISO-8859-15.
+  const charset = findDeclaredCharset(new TextDecoder().decode(content.bytes.subarray(0, 200)));
+  if (formatLayer?.name === "xml" && !isUtf8OrUndeclared(charset) && !decodeText(content.bytes)) {
+    const layers = [...encodingLayers, createDeclaredLayer(charset, encodeCharset)];
+    content = (await removeEncodings(data, layers, encodeCharset)) ?? content;
   }
 
   // The content of an encoded binary format is never edited as text, even if it happens to be printable.
@@ -110,7 +153,9 @@ export async function openValue(
     return encodedText ?? openAsHex(data, readOnlyNotice(formatLayer, "the raw bytes"));
   }
 
-  const syntax = detectSyntax(formatLayer?.name, decoded?.language);
+  // The server reports text with a syntax error as plain text.
+  const isGuessed = formatLayer?.name === "text" && getPreferredDecoder(path) === AUTO_DECODER;
+  const syntax = isGuessed ? guessSyntax(path, contentText.text) : detectSyntax(formatLayer?.name, decoded?.language);
   const layout = syntax === "json" ? expandSingleLineJson(contentText) : contentText;
   const notice = readOnlyNotice(formatLayer, "the raw text");
   return { text: layout.text, syntax, layout, encodings: content.encodings, notice };
@@ -154,7 +199,7 @@ function encodedNotice(layers: DecodedData["layers"], reason: string): string {
 
 /** Opens data for editing, with the decoder that the user has chosen for `path`. */
 export async function loadValue(api: ApiClient, path: string, data: Uint8Array): Promise<OpenedValue> {
-  return openValue(data, await decode(api, path, data), (text, decoder) => encodeCharset(api, text, decoder));
+  return openValue(data, await decode(api, path, data), createServerEncoder(api), path);
 }
 
 /** Decodes `data` on the server. Returns null if the request fails or the chosen decoder does not match the data. */
@@ -169,11 +214,13 @@ async function decode(api: ApiClient, path: string, data: Uint8Array): Promise<D
   return fellBackToRaw ? null : decoded;
 }
 
-/** Converts text to bytes on the server, because browsers can encode only UTF-8. `decoder` identifies the charset. */
-async function encodeCharset(api: ApiClient, text: string, decoder: string): Promise<Uint8Array> {
-  const { ok, value, error } = await api.request("POST", "/api/encode", {
-    body: { text, as: decoder as EncodeRequest["as"] },
-  });
-  if (!ok) throw new EncodeError(error ? `${error.message} ${error.hint}` : "Zooscope did not respond.");
-  return fromBase64(value.data);
+/** Converts text to bytes on the server, because browsers can encode only UTF-8. */
+export function createServerEncoder(api: ApiClient): CharsetEncoder {
+  return async (text, decoder) => {
+    const { ok, value, error } = await api.request("POST", "/api/encode", {
+      body: { text, as: decoder as EncodeRequest["as"] },
+    });
+    if (!ok) throw new EncodeError(error ? `${error.message} ${error.hint}` : "Zooscope did not respond.");
+    return fromBase64(value.data);
+  };
 }

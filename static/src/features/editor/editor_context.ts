@@ -1,16 +1,16 @@
 import type { ReactiveControllerHost } from "lit";
 import type { ApiClient } from "../../api/client";
 import type { ChangeTracker } from "./change_tracker";
-import type { LocatedIssue } from "./code_editor";
 import { type EditBuffer, renderAndFocus } from "./edit_buffer";
 import type { EditSession } from "./edit_session";
+import type { LocatedIssue } from "./syntax";
 
 /** What the footer of the editor dialog reports or asks. */
 export class FooterState {
   /** The syntax errors in the text. */
   issues: readonly LocatedIssue[] = [];
-  /** The open question: whether to close without saving, or whether to save despite a syntax error. */
-  prompt: "close" | "syntax-error" | null = null;
+  /** The open question: whether to close without saving, or whether to save despite this syntax error. */
+  prompt: "close" | LocatedIssue | null = null;
   /** The feedback on the last command, or "" if there is none. */
   message = "";
 
@@ -26,7 +26,6 @@ export class FooterState {
 
   showIssues(issues: readonly LocatedIssue[]): void {
     this.issues = issues;
-    if (!issues.length && this.prompt === "syntax-error") this.prompt = null;
     this.host.requestUpdate();
   }
 

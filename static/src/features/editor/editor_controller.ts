@@ -9,8 +9,9 @@ import { ChangeTracker, deleteDraft, type EditorDraft, readDraft } from "./chang
 import type { CodeEditor } from "./code_editor";
 import { EditBuffer, renderAndFocus, type ValueMetadata } from "./edit_buffer";
 import { EditSession } from "./edit_session";
-import { loadValue, type OpenedValue } from "./editable_value";
+import { createServerEncoder, loadValue, type OpenedValue, prepareForSaving } from "./editable_value";
 import { type EditorContext, FooterState } from "./editor_context";
+import type { EncodingLayer } from "./encodings";
 import { SaveWorkflow } from "./save_workflow";
 import type { Syntax } from "./syntax";
 import { formatText } from "./syntax_tools";
@@ -50,6 +51,7 @@ class ToolbarCommands {
     if (!codeEditor || syntax === codeEditor.syntax) return;
     if (buffer.trySetSyntax(syntax)) {
       footer.issues = [];
+      footer.prompt = null;
     } else if (codeEditor.syntax === "hex") {
       footer.message = "These bytes are not valid UTF-8 text.";
     } else {
@@ -148,6 +150,11 @@ export class EditorController implements ReactiveController {
     return this.buffer.keepsEncodings;
   }
 
+  get savedEncodings(): readonly EncodingLayer[] {
+    const { editedValue } = this.buffer;
+    return editedValue ? prepareForSaving(editedValue, createServerEncoder(this.services.api)).encodings : [];
+  }
+
   /** Whether JSON that is indented for editing is saved on one line. */
   get savesOnOneLine(): boolean {
     return this.metadata?.layout?.savesOnOneLine ?? false;
@@ -211,9 +218,9 @@ export class EditorController implements ReactiveController {
     const draft = readDraft(this.path);
     this.restoredDraft = draft;
     this.host.requestUpdate();
-    if (draft) {
-      const { version, mzxid, base64Data } = draft.base;
-      session.resume({ version, mzxid, data: fromBase64(base64Data) });
+    const base = this.earlierValue?.undoneSave ?? (draft && { ...draft.base, data: fromBase64(draft.base.base64Data) });
+    if (base) {
+      session.resume(base);
       await session.checkForChanges();
     } else {
       const didOpen = await session.open();
@@ -267,10 +274,10 @@ export class EditorController implements ReactiveController {
   private handleSaved(): void {
     const { toasts, editor, store } = this.services;
     const { base: savedVersion, replacedData } = this.session;
-    // Undo opens a new editor dialog that reverts to the replaced data.
-    const undo = replacedData
-      ? () => editor.open?.(this.path, { data: replacedData, label: "Previous value" })
-      : undefined;
+    const undo =
+      replacedData && savedVersion
+        ? () => editor.open?.(this.path, { data: replacedData, label: "Previous value", undoneSave: savedVersion })
+        : undefined;
     const [warning] = findWriteWarnings(store.latest("groups"), [this.path]);
     const text = warning?.message ?? `Now at version ${savedVersion?.version ?? 0}.`;
     const outcome = warning?.kind === "ineffective" ? ", but it is not in effect" : "";

@@ -3,7 +3,6 @@ import { html, nothing, type TemplateResult } from "lit";
 import { customElement, query } from "lit/decorators.js";
 import { live } from "lit/directives/live.js";
 import { LARGER_VALUE_ADVICE, MAX_DATA_BYTES } from "../../api/client";
-import { TEXT_DECODER_PREFIX } from "../../api/decoded_data";
 import { renderEscaped } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
 import { formatTimeAgo, formatTimeOfDay } from "../../format/times";
@@ -18,11 +17,11 @@ import { renderSignInAgain } from "../../ui/sign_in_again";
 import { renderWriteWarning } from "../../ui/write_warning";
 import type { Services } from "../../ui/services";
 import { createDiffView, type DiffView } from "./diff_view";
-import type { ValueMetadata } from "./edit_buffer";
+import { isOptional, type ValueMetadata } from "./edit_buffer";
 import type { EditSession } from "./edit_session";
 import { EditorController } from "./editor_controller";
 import { renderEditorFooter } from "./editor_footer";
-import { describeEncodings } from "./encodings";
+import { describeEncodings, isCharset } from "./encodings";
 import { type VersionedData, wasRecreated } from "./requests";
 import type { Review } from "./review";
 import { type Syntax, SYNTAX_LABELS, SYNTAXES } from "./syntax";
@@ -116,19 +115,18 @@ export class EditorDialog extends Dialog {
    * client's changes, focuses the first button instead, so that pressing Enter does not overwrite them by accident.
    */
   private focusReviewButton(): void {
-    const { overwritesChanges } = this.editor.saveWorkflow;
-    const buttonSelector = overwritesChanges ? ".edit-choices button" : ".edit-choices .btn-main";
+    const { needsChoice } = this.editor.saveWorkflow;
+    const buttonSelector = needsChoice ? ".edit-choices button" : ".edit-choices .btn-main";
     this.querySelector<HTMLElement>(buttonSelector)?.focus();
   }
 
   /** `target` is the version that saving would replace. `isMerged` means that the edits include another client's. */
-  private renderDiffLabels({ target, isMerged }: Review): TemplateResult {
-    const editedLabel = isMerged ? "Merged" : "Your version";
+  private renderDiffLabels({ target, isMerged, conflictLines }: Review): TemplateResult {
+    const { isUnmodifiedRevert, earlierValue } = this.editor;
+    const ownLabel = isUnmodifiedRevert ? earlierValue?.label : "Your version";
     return html`<div class="edit-sides">
       <span class="is-theirs">Current: version ${target.version}</span>
-      <span class="is-mine"
-        >${this.editor.isUnmodifiedRevert ? this.editor.earlierValue?.label : editedLabel} (unsaved)</span
-      >
+      <span class="is-mine">${isMerged && !conflictLines.length ? "Merged" : ownLabel} (unsaved)</span>
     </div>`;
   }
 
@@ -181,19 +179,18 @@ function summarize(editor: EditorController): string {
  * Lists how the value will be saved, as in ["gzip", "UTF-8, CRLF line endings", "12 bytes decoded"]. `encodings` are
  * the layers, such as gzip, that were removed for editing.
  */
-function describeValue({ keepsEncodings, changes }: EditorController, { encodings, layout }: ValueMetadata): string[] {
-  const { byteLength } = changes;
+function describeValue(editor: EditorController, { layout }: ValueMetadata): string[] {
+  const { byteLength } = editor.changes;
   // `describeLayout` appends the text's properties, such as its line endings, to the label. Binary data has no layout.
   const describeContent = (label: string) => (layout ? describeLayout(layout, label) : "bytes");
   const describeSize = (suffix = "") => (byteLength === null ? [] : [pluralize(byteLength, "byte") + suffix]);
+  const encodings = editor.savedEncodings;
   if (encodings.length === 0) return [describeContent("UTF-8"), ...describeSize()];
 
   const encodingNames = describeEncodings(encodings);
-  if (!keepsEncodings) return [`${encodingNames} (removed on save)`, describeContent("UTF-8"), ...describeSize()];
-
   // A charset other than UTF-8 counts as an encoding, so it is already named, and the label is just "text".
   // `byteLength` assumes UTF-8, so omit the size.
-  const hasOtherCharset = encodings.some(({ name }) => name.startsWith(TEXT_DECODER_PREFIX));
+  const hasOtherCharset = encodings.some(isCharset);
   if (hasOtherCharset) return [encodingNames, describeContent("text")];
 
   return [encodingNames, describeContent("UTF-8"), ...describeSize(" decoded")];
@@ -209,7 +206,8 @@ function summarizeConflict(conflict: VersionedData, base: VersionedData): string
   );
 }
 
-function renderToolbar(editor: EditorController, syntax: Syntax, { encodings }: ValueMetadata): TemplateResult {
+function renderToolbar(editor: EditorController, syntax: Syntax, metadata: ValueMetadata): TemplateResult {
+  const encodings = metadata.encodings.filter((layer) => isOptional(layer, metadata));
   const isBusy = editor.session.phase !== "editing";
   const selectSyntax = (event: Event) => editor.toolbar.setSyntax((event.target as HTMLSelectElement).value as Syntax);
   const syntaxOptions = SYNTAXES.map(
@@ -264,7 +262,7 @@ function renderEditorNotices(editor: EditorController, view: ViewState): Templat
     ${renderWriteWarning(view, editor.path)} ${renderRestoredDraft(editor)}
     ${metadata?.notice ? renderNotice("plain", metadata.notice) : nothing}
     ${review?.note ? renderNotice("plain", review.note) : nothing}
-    ${session.isDeleted ? renderDeleted(editor) : renderRemoteChange(session)}
+    ${session.isDeleted ? renderDeleted(editor) : renderRemoteChange(editor)}
     ${error ? renderNotice("problem", html`<b>${error.message}</b> ${error.hint ?? ""}`) : nothing}
     ${renderUnknownSave(session)}
     ${changes.isDraftStorageFull && changes.isDirty ? renderNotice("plain", STORAGE_FULL_MESSAGE) : nothing}
@@ -298,8 +296,15 @@ function renderDeleted(editor: EditorController): TemplateResult {
   );
 }
 
-function renderRemoteChange(session: EditSession): TemplateResult | typeof nothing {
-  if (!session.remoteChange) return nothing;
+function renderRemoteChange({ session, saveWorkflow }: EditorController): TemplateResult | typeof nothing {
+  if (!session.remoteChange) {
+    if (!session.conflict || saveWorkflow.review || session.phase !== "editing") return nothing;
+    return renderNotice(
+      "unknown",
+      html`<b>Version ${session.conflict.version} conflicts with your edits.</b> Its changes are not in this text.`,
+      renderLink("Show conflict", () => session.loadConflict()),
+    );
+  }
   const { version, isRecreated, noticedAtMs } = session.remoteChange;
   const headline = isRecreated ? `Deleted and re-created, now at version ${version}` : `Changed to version ${version}`;
   return renderNotice(

@@ -1,10 +1,10 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { pluralize } from "../../format/numbers";
 import { icon } from "../../ui/icons";
-import type { CodeEditor, LocatedIssue } from "./code_editor";
+import type { CodeEditor } from "./code_editor";
 import type { EditorController } from "./editor_controller";
 import type { Review } from "./review";
-import { SYNTAX_LABELS } from "./syntax";
+import { type LocatedIssue, SYNTAX_LABELS } from "./syntax";
 
 const SAVE_KEY = html`<kbd>${/Mac|iPhone|iPad/.test(navigator.platform) ? "⌘" : "Ctrl"} S</kbd>`;
 const ESCAPE_KEY = html`<kbd>Esc</kbd>`;
@@ -19,7 +19,7 @@ export function renderEditorFooter(editor: EditorController): TemplateResult {
   const { codeEditor } = editor;
   if (prompt === "close") return renderClosePrompt(editor);
   if (review) return review.isIdentical ? renderIdentical(editor) : renderReview(editor, review);
-  if (prompt === "syntax-error" && codeEditor) return renderSyntaxPrompt(editor, codeEditor);
+  if (prompt && codeEditor) return renderSyntaxPrompt(editor, codeEditor, prompt);
   return renderEditing(editor);
 }
 
@@ -61,21 +61,19 @@ function renderClosePrompt(editor: EditorController): TemplateResult {
     </div>`;
 }
 
-function renderSyntaxPrompt(editor: EditorController, codeEditor: CodeEditor): TemplateResult {
-  const [issue] = editor.footer.issues;
-  const { savesOnOneLine } = editor;
+function renderSyntaxPrompt(editor: EditorController, codeEditor: CodeEditor, issue: LocatedIssue): TemplateResult {
   // Invalid hex cannot be converted to bytes. Invalid JSON cannot be joined into one line, so "Save anyway" appears
   // only after the user has cleared the toolbar's "Save on one line" checkbox.
-  const canSaveAnyway = codeEditor.syntax !== "hex" && !savesOnOneLine;
+  const canSaveAnyway = editor.changes.byteLength !== null;
   const saveAnyway = () => void editor.saveWorkflow.startReview({ ignoreIssues: true });
   const goToError = (): void => {
     editor.footer.dismissPrompt();
-    if (issue) codeEditor.select(issue);
+    codeEditor.select(issue);
   };
   return html`<p class="edit-status" role="alert">
       <b>Syntax error in ${SYNTAX_LABELS[codeEditor.syntax]}.</b>
-      ${issue ? `${formatPosition(issue)}: ${issue.message}` : nothing}
-      ${savesOnOneLine ? "You can save it anyway, but not on one line." : nothing}
+      ${formatPosition(issue)}: ${issue.message}
+      ${editor.savesOnOneLine && !canSaveAnyway ? "To save it anyway, clear “Save on one line”." : nothing}
     </p>
     <div class="button-row">
       ${canSaveAnyway ? renderButton("danger", "Save anyway", saveAnyway) : nothing}
@@ -96,13 +94,11 @@ function renderIdentical(editor: EditorController): TemplateResult {
  */
 function renderReview(editor: EditorController, review: Review): TemplateResult {
   const { session, saveWorkflow, isUnmodifiedRevert } = editor;
-  const { overwritesChanges } = saveWorkflow;
+  const { needsChoice } = saveWorkflow;
   const { version } = review.target;
   const isSaving = session.phase === "saving";
   const quietButton = (label: unknown, onClick: () => void) => renderButton("quiet", label, onClick, isSaving);
-  // Saving overwrites the other client's changes entirely if they could not be merged, or else on conflicting lines.
-  const overwriteLabel = review.isMerged ? "Save my changes" : `Overwrite version ${version}`;
-  const saveLabel = overwritesChanges ? overwriteLabel : html`Save ${SAVE_KEY}`;
+  const saveLabel = needsChoice ? describeChoice(review) : html`Save ${SAVE_KEY}`;
   return html`<p class="edit-status">${session.conflict ? describeMerge(review) : nothing}</p>
     <div class="button-row edit-choices">
       ${isUnmodifiedRevert ? quietButton(html`Cancel ${ESCAPE_KEY}`, () => editor.cancel()) : nothing}
@@ -110,7 +106,7 @@ function renderReview(editor: EditorController, review: Review): TemplateResult 
       ${session.conflict ? quietButton(`Use version ${version}`, () => saveWorkflow.useTheirVersion()) : nothing}
       <button
         type="button"
-        class=${overwritesChanges ? "btn-danger" : "btn-main"}
+        class=${needsChoice ? "btn-danger" : "btn-main"}
         ?disabled=${isSaving}
         aria-busy=${isSaving}
         @click=${() => void saveWorkflow.confirmSave()}
@@ -120,12 +116,19 @@ function renderReview(editor: EditorController, review: Review): TemplateResult 
     </div>`;
 }
 
-function describeMerge({ isMerged, conflictLines, incomingLines, target: { version } }: Review): string {
+function describeChoice({ isMerged, conflictLines, target }: Review): string {
+  if (!isMerged) return `Overwrite version ${target.version}`;
+  return conflictLines.length ? "Save my changes" : "Save anyway";
+}
+
+function describeMerge({ isMerged, conflictLines, incomingLines, issue, target: { version } }: Review): string {
   if (!isMerged) return "Choose which version to keep.";
+  const error = issue ? `Together, the changes cause an error in line ${issue.line}. ${issue.message}` : "";
   if (conflictLines.length) {
-    const conflict = `Conflict at ${formatLines(conflictLines)}: your changes take precedence.`;
-    return `${conflict} Other changes from version ${version} are merged.`;
+    const others = incomingLines.length ? " Its other changes stay." : "";
+    return `Conflict at ${formatLines(conflictLines)}: saving overwrites what version ${version} changed there.${others} ${error}`;
   }
+  if (error) return error;
   if (!incomingLines.length) return `Version ${version} changed no other lines.`;
   return `Version ${version} changed ${formatLines(incomingLines)}. Those changes are merged.`;
 }

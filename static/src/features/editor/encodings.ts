@@ -9,15 +9,21 @@ import { decodeText, textWithBom } from "./text_layout";
 /** Data that decompresses to more than this is edited in its compressed form. This guards against a zip bomb. */
 const MAX_DECOMPRESSED_BYTES = 1_048_576;
 
-export interface EncodingLayer {
+/** The name of the layer for the character set in an XML declaration. The layer's label names the character set. */
+const DECLARED_CHARSET = "xml";
+
+interface LayerName {
   name: string;
   label: string;
+}
+
+export interface EncodingLayer extends LayerName {
   encode: (bytes: Uint8Array) => Promise<Uint8Array>;
 }
 
 /**
  * Encodes text in a character set, or throws `EncodeError`. `decoder` is `TEXT_DECODER_PREFIX` followed by the name of
- * the character set. The caller must supply this function, because browsers can encode only UTF-8.
+ * the character set, or "xml" for the one that the text declares. The caller must supply this function, because browsers can encode only UTF-8.
  */
 export type CharsetEncoder = (text: string, decoder: string) => Promise<Uint8Array>;
 
@@ -30,13 +36,13 @@ type DecodedLayer = { bytes: Uint8Array; encode: EncodingLayer["encode"] } | nul
 /** Decodes layers from the outermost to the innermost. Returns null if one cannot be removed and reapplied. */
 export async function removeEncodings(
   data: Uint8Array,
-  layers: readonly { name: string; label: string }[],
+  layers: readonly LayerName[],
   encodeCharset: CharsetEncoder,
 ): Promise<{ bytes: Uint8Array; encodings: EncodingLayer[] } | null> {
   const encodings: EncodingLayer[] = [];
   let bytes = data;
   for (const layer of layers) {
-    const decoded = await decodeLayer(bytes, layer.name, encodeCharset).catch(() => null);
+    const decoded = await decodeLayer(bytes, layer, encodeCharset).catch(() => null);
     if (!decoded) return null;
     encodings.push({ ...layer, encode: decoded.encode });
     bytes = decoded.bytes;
@@ -55,29 +61,42 @@ export function describeEncodings(layers: readonly { label: string }[]): string 
   return layers.map(({ label }) => label).join(" and ");
 }
 
-async function decodeLayer(data: Uint8Array, name: string, encodeCharset: CharsetEncoder): Promise<DecodedLayer> {
-  if (name === "gzip") return decompress(data, "gzip");
-  if (name === "zlib") return decompress(data, "deflate");
-  let layer: DecodedLayer = null;
-  if (name === "base64") layer = decodeBase64(new TextDecoder("latin1").decode(data));
-  else if (name === "hex") layer = decodeHex(new TextDecoder("latin1").decode(data));
-  else if (name.startsWith(TEXT_DECODER_PREFIX)) layer = decodeCharset(data, name, encodeCharset);
-  // Accept the layer only if encoding it again reproduces the original bytes. Compression is exempt from this check,
-  // because different compressors produce different bytes.
-  return layer && bytesEqual(await layer.encode(layer.bytes), data) ? layer : null;
+export function isCharset({ name }: LayerName): boolean {
+  return name.startsWith(TEXT_DECODER_PREFIX) || name === DECLARED_CHARSET;
 }
 
-/** Converts text from the character set that `decoder` names to UTF-8. The returned encoder converts it back. */
-function decodeCharset(data: Uint8Array, decoder: string, encodeCharset: CharsetEncoder): DecodedLayer {
-  const charset = decoder.slice(TEXT_DECODER_PREFIX.length);
+/** Returns the layer that saves XML in the character set that it declares. */
+export function createDeclaredLayer(charset: string, encodeCharset: CharsetEncoder): EncodingLayer {
+  return { name: DECLARED_CHARSET, label: charset, encode: createCharsetEncoder(DECLARED_CHARSET, encodeCharset) };
+}
+
+async function decodeLayer(data: Uint8Array, layer: LayerName, encodeCharset: CharsetEncoder): Promise<DecodedLayer> {
+  const { name } = layer;
+  if (name === "gzip") return decompress(data, "gzip");
+  if (name === "zlib") return decompress(data, "deflate");
+  let decoded: DecodedLayer = null;
+  if (name === "base64") decoded = decodeBase64(new TextDecoder("latin1").decode(data));
+  else if (name === "hex") decoded = decodeHex(new TextDecoder("latin1").decode(data));
+  else if (isCharset(layer)) decoded = decodeCharset(data, layer, encodeCharset);
+  // Accept the layer only if encoding it again reproduces the original bytes. Compression is exempt from this check,
+  // because different compressors produce different bytes.
+  return decoded && bytesEqual(await decoded.encode(decoded.bytes), data) ? decoded : null;
+}
+
+/** Converts text from a character set to UTF-8. The returned encoder converts it back. */
+function decodeCharset(data: Uint8Array, { name, label }: LayerName, encodeCharset: CharsetEncoder): DecodedLayer {
+  const charset = name === DECLARED_CHARSET ? label : name.slice(TEXT_DECODER_PREFIX.length);
   const text = new TextDecoder(charset, { fatal: true, ignoreBOM: true }).decode(data);
-  const encode = async (bytes: Uint8Array): Promise<Uint8Array> => {
+  return { bytes: toUtf8(text), encode: createCharsetEncoder(name, encodeCharset) };
+}
+
+function createCharsetEncoder(decoder: string, encodeCharset: CharsetEncoder): EncodingLayer["encode"] {
+  return async (bytes) => {
     const decoded = decodeText(bytes);
     if (decoded === null) throw new EncodeError("the bytes are not valid text.");
     // `decodeText` separates a byte order mark (BOM) from the text. `textWithBom` restores it if there was one.
     return encodeCharset(textWithBom(decoded), decoder);
   };
-  return { bytes: toUtf8(text), encode };
 }
 
 /** Decodes base64. The returned encoder uses the same alphabet and padding style as `text`. */

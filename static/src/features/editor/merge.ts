@@ -36,22 +36,23 @@ export function merge(base: string, theirs: string, mine: string): MergeResult |
   if (!theirQueue || !myQueue) return null;
   const conflictLines: number[] = [];
   const incomingLines: number[] = [];
-  let lines: string[] = [];
+  const lines: string[] = [];
+  const append = (added: string[]) => added.forEach((line) => lines.push(line));
   let baseIndex = 0;
   // Each iteration copies the unchanged lines before the next changed region, and then one side's version of it.
   while (theirQueue.length || myQueue.length) {
-    const { from, to, theirHunks, myHunks } = takeRegion(theirQueue, myQueue);
+    const { from, to, theirHunks, myHunks } = takeRegion(baseLines, theirQueue, myQueue);
     const theirLines = applyHunks(baseLines, from, to, theirHunks);
     const myLines = applyHunks(baseLines, from, to, myHunks);
-    lines = lines.concat(baseLines.slice(baseIndex, from));
+    append(baseLines.slice(baseIndex, from));
     const lineNumber = lines.length + 1;
     if (myHunks.length) {
       const isConflict = theirHunks.length > 0 && theirLines.join("\n") !== myLines.join("\n");
       if (isConflict) conflictLines.push(lineNumber);
-      lines = lines.concat(myLines);
+      append(myLines);
     } else {
       incomingLines.push(lineNumber);
-      lines = lines.concat(theirLines);
+      append(theirLines);
     }
     baseIndex = to;
   }
@@ -60,20 +61,29 @@ export function merge(base: string, theirs: string, mine: string): MergeResult |
 
 /**
  * Removes the next group of overlapping hunks from both queues, and returns them with their range of base lines.
- * Hunks that merely touch are grouped too, because it is unclear which side's lines should come first.
+ *
+ * Hunks that merely touch are grouped too if both add or remove lines. For example, it is unclear which of two appended
+ * lines comes first, or where a line belongs that was appended to a deleted block.
  */
-function takeRegion(theirQueue: Hunk[], myQueue: Hunk[]) {
+function takeRegion(baseLines: readonly string[], theirQueue: Hunk[], myQueue: Hunk[]) {
   const from = Math.min(theirQueue[0]?.from ?? Infinity, myQueue[0]?.from ?? Infinity);
   const theirHunks: Hunk[] = [];
   const myHunks: Hunk[] = [];
   let to = from;
-  const touchesRegion = (hunk: Hunk | undefined) => hunk !== undefined && hunk.from <= to;
-  while (touchesRegion(theirQueue[0]) || touchesRegion(myQueue[0])) {
-    const isTheirs = touchesRegion(theirQueue[0]);
-    const hunk = isTheirs ? theirQueue.shift()! : myQueue.shift()!;
-    if (isTheirs) theirHunks.push(hunk);
-    else myHunks.push(hunk);
+  let resizedUntil = -1;
+  for (;;) {
+    // An insertion before a line comes before a replacement of that line.
+    const [theirs, mine] = [theirQueue[0], myQueue[0]];
+    const isTheirs = !mine || (theirs !== undefined && (theirs.from - mine.from || theirs.to - mine.to) <= 0);
+    const hunk = isTheirs ? theirs : mine;
+    if (!hunk) break;
+    const isFirst = !theirHunks.length && !myHunks.length;
+    // Typing on a blank line adds a line too.
+    const resizes = hunk.lines.length !== hunk.to - hunk.from || baseLines[hunk.from] === "";
+    if (!isFirst && hunk.from >= to && !(resizes && hunk.from === resizedUntil)) break;
+    (isTheirs ? theirHunks : myHunks).push((isTheirs ? theirQueue : myQueue).shift()!);
     to = Math.max(to, hunk.to);
+    if (resizes) resizedUntil = to;
   }
   return { from, to, theirHunks, myHunks };
 }
@@ -103,7 +113,14 @@ function findHunks(baseLines: string[], newLines: string[]): Hunk[] | null {
       openHunk.to = baseIndex;
     }
   }
-  return hunks;
+  return hunks.flatMap(splitByLine);
+}
+
+/** Splits a hunk that replaces lines one for one, so that a conflict on one of them does not drop the others. */
+function splitByLine(hunk: Hunk): Hunk[] {
+  const { from, to, lines } = hunk;
+  if (lines.length !== to - from) return [hunk];
+  return lines.map((line, index) => ({ from: from + index, to: from + index + 1, lines: [line] }));
 }
 
 /** Returns the base lines from `from` to `to`, with the hunks applied. */

@@ -2,20 +2,15 @@
 // value, and "theirs" is the value in ZooKeeper, which another client may have changed.
 import { bytesEqual } from "../../format/bytes";
 import { chooseDiffTexts, describeUnseenDifference, type DiffTexts } from "./diff_view";
-import { convertSyntax, type EditableValue, toContentBytes } from "./editable_value";
-import { applyEncodings, EncodeError } from "./encodings";
-import { findJsonIssue } from "./json";
+import { convertSyntax, type EditableValue, encodeValue, prepareForSaving, toContentBytes } from "./editable_value";
+import { type CharsetEncoder, describeEncodings } from "./encodings";
 import { merge } from "./merge";
 import type { VersionedData } from "./requests";
+import type { LocatedIssue } from "./syntax";
+import { findSyntaxIssues } from "./syntax_tools";
 import { normalizeEol, type TextLayout } from "./text_layout";
 
-interface MergedValue {
-  value: EditableValue;
-  /** The line numbers at which both sides made different changes. */
-  conflictLines: readonly number[];
-  /** The line numbers that only the other client changed. */
-  incomingLines: readonly number[];
-}
+type MergedValue = Pick<Review, "conflictLines" | "incomingLines"> & { value: EditableValue };
 
 export interface Review extends DiffTexts {
   /** The version that saving would replace. */
@@ -32,6 +27,8 @@ export interface Review extends DiffTexts {
   conflictLines: readonly number[];
   /** The line numbers that only the other client changed. */
   incomingLines: readonly number[];
+  /** The first syntax error in merged text, such as a key that both sides have added. */
+  issue: LocatedIssue | null;
   /** Whether `data` equals the data of `target`, so that there is nothing to save. */
   isIdentical: boolean;
   /** A difference that the texts do not show, or "". */
@@ -49,13 +46,12 @@ export async function createReview(
   theirs: EditableValue,
   edited: EditableValue,
   base: EditableValue | null,
+  encodeCharset: CharsetEncoder,
 ): Promise<Review> {
   const merged = base && mergeValues(base, theirs, edited);
-  const mine = merged?.value ?? edited;
-  const content = toContentBytes(mine);
-  if (!content) throw new EncodeError("the text has a syntax error.");
-  // Reapply the encodings, such as gzip, that were removed for editing.
-  const data = await applyEncodings(content, mine.encodings);
+  const mine = prepareForSaving(merged?.value ?? edited, encodeCharset);
+  const data = await encodeValue(mine);
+  const [issue = null] = merged ? await findSyntaxIssues(mine.text, mine.syntax, mine.layout?.eol) : [];
   return {
     ...chooseDiffTexts(theirs, mine, target.data, data),
     target,
@@ -65,6 +61,7 @@ export async function createReview(
     isMerged: merged !== null,
     conflictLines: merged?.conflictLines ?? [],
     incomingLines: merged?.incomingLines ?? [],
+    issue,
     isIdentical: bytesEqual(data, target.data),
     note: describeUnseenDifference(theirs, mine, target.data, data),
   };
@@ -72,7 +69,7 @@ export async function createReview(
 
 /**
  * Performs a three-way merge of a znode's value. Both the user (`mine`) and another client (`theirs`) have changed
- * `base`. Returns null if a value is binary, if the merge times out, or if it would turn valid JSON into invalid JSON.
+ * `base`. Returns null if a value is binary, or if the merge times out.
  */
 function mergeValues(base: EditableValue, theirs: EditableValue, mine: EditableValue): MergedValue | null {
   const convertedTheirs = convertSyntax(theirs, mine.syntax);
@@ -86,23 +83,14 @@ function mergeValues(base: EditableValue, theirs: EditableValue, mine: EditableV
   );
   if (!result) return null;
 
-  const breaksJson = mine.syntax === "json" && !isValidJson(result.text) && isValidJson(mine.text);
-  if (breaksJson) return null;
-
   const layout = mergeLayouts(convertedBase.layout, convertedTheirs.layout, mine.layout);
-  // Adopt the other client's encodings, such as gzip, unless the user has chosen to save without any.
-  const hasRemovedEncodings = base.encodings.length > 0 && !mine.encodings.length;
-  const encodings = hasRemovedEncodings ? [] : theirs.encodings;
-  const { text, conflictLines, incomingLines } = result;
-  return {
-    value: { text: text.replaceAll("\n", layout.eol), syntax: mine.syntax, layout, encodings },
-    conflictLines,
-    incomingLines,
-  };
-}
-
-function isValidJson(text: string): boolean {
-  return findJsonIssue(text) === null;
+  // Adopt the other client's encodings, such as gzip, unless the user has changed them.
+  const hasChangedEncodings = describeEncodings(mine.encodings) !== describeEncodings(base.encodings);
+  const { encodings } = hasChangedEncodings ? mine : theirs;
+  const value = { text: result.text.replaceAll("\n", layout.eol), syntax: mine.syntax, layout, encodings };
+  // Invalid JSON cannot be joined into one line.
+  if (!toContentBytes(value)) value.layout = { ...layout, savesOnOneLine: false, originalLine: "" };
+  return { value, conflictLines: result.conflictLines, incomingLines: result.incomingLines };
 }
 
 /** Adopts the other client's layout. If the user has toggled saving JSON on one line, that choice is kept. */

@@ -1,7 +1,8 @@
+import { guessSyntax } from "../../format/content";
 import { renderAndFocus } from "./edit_buffer";
-import { type EditableValue, loadValue, toContentBytes } from "./editable_value";
+import { createServerEncoder, type EditableValue, encodeValue, loadValue, prepareForSaving } from "./editable_value";
 import type { EditorContext } from "./editor_context";
-import { applyEncodings, EncodeError } from "./encodings";
+import { EncodeError } from "./encodings";
 import type { VersionedData } from "./requests";
 import { createReview, type Review } from "./review";
 
@@ -14,22 +15,24 @@ import { createReview, type Review } from "./review";
 export class SaveWorkflow {
   /** The diff on display. It compares `theirs`, the value in ZooKeeper, with `mine`, the value to save. */
   review: Review | null = null;
+  /** The conflict whose review was last opened. The user may have returned to the text without resolving it. */
+  private shownConflict: VersionedData | null = null;
   private isDisposed = false;
 
   constructor(private readonly context: EditorContext) {}
 
-  /** Whether saving would discard another client's changes. */
-  get overwritesChanges(): boolean {
+  /** Whether saving would discard another client's changes, or combine them with the user's into invalid text. */
+  get needsChoice(): boolean {
     const { review } = this;
-    if (!review || !this.context.session.conflict) return false;
-    const isMergedCleanly = review.isMerged && review.conflictLines.length === 0;
-    return !isMergedCleanly;
+    return (
+      review !== null && this.context.session.conflict !== null && (!hasBothSides(review) || review.issue !== null)
+    );
   }
 
   /** Takes the next step, except that the keyboard shortcut never overwrites another client's changes. */
   async handleSaveShortcut(): Promise<void> {
     if (!this.review) await this.startReview();
-    else if (!this.overwritesChanges) await this.confirmSave();
+    else if (!this.needsChoice) await this.confirmSave();
   }
 
   /**
@@ -37,23 +40,27 @@ export class SaveWorkflow {
    * accepts text with syntax errors, provided that it can be converted to bytes.
    */
   async startReview({ ignoreIssues = false } = {}): Promise<void> {
-    const { session, buffer, changes, footer } = this.context;
-    if (!buffer.codeEditor || this.review || session.phase !== "editing" || session.isDeleted) return;
+    const { path, session, buffer, changes, footer } = this.context;
+    const { codeEditor } = buffer;
+    if (!codeEditor || this.review || session.phase !== "editing" || session.isDeleted) return;
     // `changes` is updated with a delay, so it may not reflect the last keystrokes yet.
     if (changes.isRefreshPending) changes.refresh();
     if (!changes.isDirty) return footer.showMessage("There are no changes to save.");
 
-    const canConvertToBytes = changes.byteLength !== null;
-    const hasBlockingIssues = footer.issues.length > 0 && !ignoreIssues;
-    const isValid = canConvertToBytes && !hasBlockingIssues;
-    footer.prompt = isValid ? null : "syntax-error";
+    const { text } = codeEditor;
+    // An empty value had no syntax to detect.
+    if (codeEditor.syntax === "text" && !buffer.baseValue?.text) codeEditor.setSyntax(guessSyntax(path, text));
+    const canIgnoreIssues = ignoreIssues && changes.byteLength !== null;
+    const [issue = null] = canIgnoreIssues ? [] : await codeEditor.findIssues();
+    if (codeEditor.text !== text) return this.startReview();
+    footer.prompt = issue;
     footer.showMessage("");
-    if (!isValid) return;
+    if (issue) return;
 
-    // `remoteChange` announces a write by another client whose data has not been loaded yet.
-    if (session.remoteChange) await session.loadConflict();
-    // The review of a conflict is opened by `handleSessionChange`, as soon as the session finds that conflict.
-    if (session.base && !session.conflict) await this.showReview(session.base);
+    // `remoteChange` announces a write by another client whose data has not been loaded yet. If loading it reveals a
+    // conflict, `handleSessionChange` opens the review.
+    if (session.remoteChange || session.conflict) await session.loadConflict();
+    if (session.base && !session.conflict && !session.isDeleted) await this.showReview(session.base);
   }
 
   async confirmSave(): Promise<void> {
@@ -77,33 +84,34 @@ export class SaveWorkflow {
   }
 
   /**
-   * Closes the review without saving. Acknowledging a conflict makes the other client's version the new base, and
-   * editing continues with the value that would have been saved.
+   * Closes the review without saving. If it has the changes of both sides, editing continues with the merged value.
+   * Otherwise, the conflict stays open, so that the next review asks again.
    */
   resumeEditing(): void {
     const { review } = this;
     const { session, buffer } = this.context;
     if (!review) return;
-    const conflict = session.acknowledgeConflict();
+    const conflict = hasBothSides(review) && session.acknowledgeConflict();
     if (!conflict) return this.closeReview({ baseValue: buffer.baseValue, message: "" });
     buffer.replaceValue(review.mine);
-    const action = review.isMerged ? "Merged the changes from" : "Saving will overwrite";
-    this.closeReview({ baseValue: review.theirs, message: `${action} version ${conflict.version}.` });
+    // The footer shows the syntax error if there is no message.
+    const message = review.issue ? "" : `Merged the changes from version ${conflict.version}.`;
+    this.closeReview({ baseValue: review.theirs, message });
   }
 
   /** Creates the znode again with the edited value, after another client has deleted it. */
   async recreate(): Promise<void> {
-    const { session, buffer } = this.context;
-    const { editedValue } = buffer;
-    const content = editedValue && toContentBytes(editedValue);
-    const data = content && (await this.catchEncodeError(applyEncodings(content, editedValue.encodings)));
+    const { api, session, buffer } = this.context;
+    const value = buffer.editedValue && prepareForSaving(buffer.editedValue, createServerEncoder(api));
+    const data = value && (await this.catchEncodeError(encodeValue(value)));
     if (data) await session.recreate(data);
   }
 
   /** Opens the review if there is a new conflict, and closes it if the znode has been deleted. */
   handleSessionChange(): void {
     const { conflict, isDeleted } = this.context.session;
-    const isNewConflict = conflict !== null && conflict !== this.review?.target;
+    const isNewConflict = conflict !== null && conflict !== this.shownConflict;
+    this.shownConflict = conflict;
     if (isNewConflict) void this.showReview(conflict);
     else if (isDeleted) this.review = null;
   }
@@ -131,11 +139,13 @@ export class SaveWorkflow {
       : { theirs: baseValue, commonAncestor: null };
     if (!editedValue || !theirs) return;
 
-    const review = await this.catchEncodeError(createReview(target, theirs, editedValue, commonAncestor));
+    const review = await this.catchEncodeError(
+      createReview(target, theirs, editedValue, commonAncestor, createServerEncoder(api)),
+    );
     if (!review || this.isDisposed || this.isOutdated(target)) return;
     // Start over if the user typed while the review was being prepared.
     const currentText = buffer.codeEditor?.text ?? "";
-    if (currentText !== editedValue.text) return this.showReview(target);
+    if (currentText !== editedValue.text) return this.startReview();
     this.review = review;
     host.requestUpdate();
   }
@@ -163,4 +173,8 @@ export class SaveWorkflow {
       return null;
     }
   }
+}
+
+function hasBothSides({ isMerged, conflictLines }: Review): boolean {
+  return isMerged && conflictLines.length === 0;
 }

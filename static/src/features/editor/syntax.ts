@@ -4,6 +4,7 @@ import { yaml } from "@codemirror/lang-yaml";
 import { StreamLanguage } from "@codemirror/language";
 import { properties } from "@codemirror/legacy-modes/mode/properties";
 import { EditorState, type Extension } from "@codemirror/state";
+import { truncateName } from "../../format/truncated_names";
 
 export const SYNTAXES = ["json", "xml", "yaml", "properties", "text", "hex"] as const;
 
@@ -23,6 +24,16 @@ export interface SyntaxIssue {
   from: number;
   to: number;
   message: string;
+}
+
+/** `line` and `column` start at 1. */
+export interface LocatedIssue extends SyntaxIssue {
+  line: number;
+  column: number;
+}
+
+export function describeDuplicateKey(key: string): string {
+  return `The key '${truncateName(key)}' appears twice.`;
 }
 
 export type FormatResult = { text: string; error?: undefined } | { text?: undefined; error: string };

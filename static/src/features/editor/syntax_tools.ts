@@ -1,93 +1,58 @@
 // Validates and formats the editor's text according to its syntax.
-import { ensureSyntaxTree, syntaxTree } from "@codemirror/language";
-import type { EditorState } from "@codemirror/state";
-import type { SyntaxNode } from "@lezer/common";
 import type { ApiClient } from "../../api/client";
 import { parseDecodedData } from "../../api/decoded_data";
 import { formatJson } from "../../format/content";
 import { formatHexLines, parseHexLines } from "./hex";
-import { findJsonIssue } from "./json";
-import type { FormatResult, Syntax, SyntaxIssue } from "./syntax";
+import { findJsonIssues } from "./json";
+import { describeDuplicateKey, type FormatResult, type LocatedIssue, type Syntax, type SyntaxIssue } from "./syntax";
 
-const MAX_XML_ISSUES = 20;
-const XML_PARSE_TIMEOUT_MS = 500;
-const MAX_EXCERPT_LENGTH = 40;
+const MAX_ISSUES = 100;
 
-/** Returns the syntax errors in document order. For JSON and hex, it returns only the first. */
-export async function findSyntaxIssues(state: EditorState, syntax: Syntax): Promise<SyntaxIssue[]> {
-  const text = state.doc.toString();
+/** Parses the text, and returns its first errors. Offsets count a line ending as one character, as the editor does. */
+export async function findSyntaxIssues(text: string, syntax: Syntax, eol = "\n"): Promise<LocatedIssue[]> {
+  const source = text.replaceAll(eol, "\n");
+  const issues = source.trim() ? await runParser(source, syntax) : [];
+  return issues.slice(0, MAX_ISSUES).map((issue) => {
+    const [from, to] = [Math.min(issue.from, source.length), Math.min(issue.to, source.length)];
+    const lines = source.slice(0, from).split("\n");
+    return { ...issue, from, to, line: lines.length, column: lines.at(-1)!.length + 1 };
+  });
+}
+
+async function runParser(text: string, syntax: Syntax): Promise<SyntaxIssue[]> {
   switch (syntax) {
     case "json":
-      return text.trim() ? toList(findJsonIssue(text)) : [];
+      return findJsonIssues(text);
     case "hex":
-      return toList(parseHexLines(text).issue);
+      return [parseHexLines(text).issue].filter((issue) => issue !== null);
     case "properties":
       return findPropertiesIssues(text);
     case "yaml":
       return (await import("./yaml")).findYamlIssues(text);
     case "xml":
-      return text.trim() ? findXmlIssues(state) : [];
+      return (await import("./xml")).findXmlIssues(text);
     default:
       return [];
   }
 }
 
-/** Finds malformed Unicode escapes, which are the only errors that Java's `Properties.load` rejects. */
+/** Matches a comment, or a property with its continuation lines. The group is the key. */
+const PROPERTY = /^[ \t]*(?:[#!].*|((?:\\.|[^\s=:\\])+)(?:\\\r?[^]|.)*)/gm;
+
+/** Finds malformed Unicode escapes, which Java's `Properties.load` rejects, and duplicate keys, of which it drops one. */
 export function findPropertiesIssues(text: string): SyntaxIssue[] {
-  // Match each backslash together with the next character, so that an escaped backslash does not start an escape.
-  return [...text.matchAll(/\\[^]/g)]
-    .filter((match) => match[0] === "\\u" && !/^[0-9A-Fa-f]{4}/.test(text.slice(match.index + 2)))
-    .map(({ index }) => ({ from: index, to: index + 2, message: "\\u needs four hex digits." }));
-}
-
-/** Finds XML errors in CodeMirror's syntax tree. Entities and declarations are never resolved. */
-function findXmlIssues(state: EditorState): SyntaxIssue[] {
-  const tree = ensureSyntaxTree(state, state.doc.length, XML_PARSE_TIMEOUT_MS) ?? syntaxTree(state);
   const issues: SyntaxIssue[] = [];
-  let hasRoot = false;
-  tree.iterate({
-    enter: ({ node, name, from, to }) => {
-      if (issues.length >= MAX_XML_ISSUES) return false;
-      if (name === "Element" && node.parent?.name === "Document") {
-        const excerptEnd = Math.min(to, from + MAX_EXCERPT_LENGTH);
-        if (hasRoot) issues.push({ from, to: excerptEnd, message: "A document can have only one root element." });
-        hasRoot = true;
-      }
-      const message = describeXmlError(state, node);
-      if (message) issues.push({ from, to: Math.max(to, from), message });
-      return true;
-    },
-  });
-  if (!hasRoot && !issues.length) issues.push({ from: 0, to: 0, message: "The root element is missing." });
-  return issues;
-}
-
-/** Returns the error message for a node of the syntax tree, or "" if the node is valid. */
-function describeXmlError(state: EditorState, node: SyntaxNode): string {
-  switch (node.name) {
-    case "MismatchedCloseTag": {
-      const tag = findOpenTag(state, node);
-      return tag ? `Expected a closing tag for ${tag}.` : "The closing tag does not match the open element.";
-    }
-    case "MissingCloseTag":
-      return `${findOpenTag(state, node) ?? "An element"} is never closed.`;
-    case "UnmatchedCloseTag":
-      return "Closing tag without an opening tag.";
-    case "InvalidEntity":
-      return "Write &amp; instead of '&'.";
-    default:
-      return node.type.isError ? "Unexpected content." : "";
+  const keys = new Set<string>();
+  for (const { 0: property, 1: key, index: start } of text.matchAll(PROPERTY)) {
+    if (key === undefined) continue;
+    if (keys.has(key)) issues.push({ from: start, to: start + key.length, message: describeDuplicateKey(key) });
+    keys.add(key);
+    // Match each backslash together with the next character, so that an escaped backslash does not start an escape.
+    for (const { 0: escape, index } of property.matchAll(/\\(?:u[0-9A-Fa-f]{4}|[^])/g))
+      if (escape === "\\u")
+        issues.push({ from: start + index, to: start + index + 2, message: "\\u needs four hex digits." });
   }
-}
-
-/** Returns the opening tag of the element that contains `node`, such as "<item>", for use in a message. */
-function findOpenTag(state: EditorState, node: SyntaxNode): string | null {
-  const name = node.parent?.getChild("OpenTag")?.getChild("TagName");
-  return name ? `<${state.sliceDoc(name.from, Math.min(name.to, name.from + MAX_EXCERPT_LENGTH))}>` : null;
-}
-
-function toList(issue: SyntaxIssue | null): SyntaxIssue[] {
-  return issue ? [issue] : [];
+  return issues;
 }
 
 export const FORMATTABLE_SYNTAXES: readonly Syntax[] = ["json", "xml", "yaml", "hex"];
@@ -119,7 +84,7 @@ async function runFormatter(text: string, syntax: Syntax, api: ApiClient): Promi
 }
 
 function formatJsonText(text: string): FormatResult {
-  const issue = findJsonIssue(text);
+  const [issue] = findJsonIssues(text, { allowsDuplicates: true });
   if (issue) return { error: issue.message };
   // `formatJson` returns null for a scalar, which only needs trimming, and for a value that exceeds its limits.
   const isScalar = !/^\s*[[{]/.test(text);
@@ -129,6 +94,7 @@ function formatJsonText(text: string): FormatResult {
 
 /** Formats XML with the backend's XML decoder, which pretty-prints its input. */
 async function formatXml(text: string, api: ApiClient): Promise<FormatResult> {
+  if (text.includes("<!DOCTYPE")) return { error: "Its document type can make whitespace significant." };
   const { ok, value, error } = await api.request("POST", "/api/decode", {
     body: { data: { encoding: "text", value: text }, as: "xml" },
   });

@@ -1,14 +1,27 @@
 // Validates and formats YAML. The parser is large, so this module is loaded on demand.
-import { type Document, isScalar, LineCounter, parseAllDocuments, visit, YAMLParseError } from "yaml";
-import type { FormatResult, SyntaxIssue } from "./syntax";
+import {
+  type Document,
+  type ErrorCode,
+  isAlias,
+  isMap,
+  isScalar,
+  LineCounter,
+  type Node,
+  parseAllDocuments,
+  visit,
+  YAMLParseError,
+} from "yaml";
+import { CONTROL_CHARACTER } from "../../format/content";
+import { describeDuplicateKey, type FormatResult, type SyntaxIssue } from "./syntax";
 
-/** Longer text is not validated or formatted, because parsing it would block the page while the user types. */
+/** Longer text is not formatted, because that would block the page. */
 const MAX_TEXT_LENGTH = 200_000;
 /** Protects against exponential alias expansion ("billion laughs"). */
 const MAX_ALIAS_COUNT = 1_000;
 
 export function findYamlIssues(text: string): SyntaxIssue[] {
-  if (text.length > MAX_TEXT_LENGTH) return [];
+  const control = text.search(CONTROL_CHARACTER); // This parser accepts them, but YAML and SnakeYAML do not.
+  if (control >= 0) return [{ from: control, to: control + 1, message: "YAML cannot contain a control character." }];
   return parseDocuments(text, "core")
     .flatMap(({ errors }) => errors)
     .map(({ pos: [from, to], message }) => ({ from, to: Math.max(to, from), message: stripLocation(message) }));
@@ -59,18 +72,25 @@ function parseDocuments(text: string, schema: "core" | "failsafe"): Document[] {
     prettyErrors: true,
     uniqueKeys: false, // This check takes quadratic time: over a minute for 15,000 keys.
   });
-  for (const document of documents) if (!document.errors.length) reportDuplicateKeys(document);
+  for (const document of documents) if (!document.errors.length) reportKeysAndAliases(document);
   return documents;
 }
 
-function reportDuplicateKeys(document: Document): void {
+/** Reports duplicate keys, and aliases without an earlier anchor. The parser finds those only when it builds values. */
+function reportKeysAndAliases(document: Document): void {
+  const anchors = new Set<string | undefined>();
+  const report = ({ range }: Node, code: ErrorCode, message: string) =>
+    document.errors.push(new YAMLParseError([range![0], range![1]], code, message));
   visit(document, {
-    Map(_, { items }) {
+    Node(_, node) {
+      if (isAlias(node) && !anchors.has(node.source))
+        report(node, "BAD_ALIAS", "This alias has no anchor. Put text that starts with * in quotes.");
+      anchors.add(node.anchor);
       const seen = new Set();
-      for (const { value, range } of items.map(({ key }) => key).filter((key) => isScalar(key))) {
-        if (seen.has(value))
-          document.errors.push(new YAMLParseError([range![0], range![1]], "DUPLICATE_KEY", "Map keys must be unique"));
-        seen.add(value);
+      for (const { key } of isMap(node) ? node.items : []) {
+        if (!isScalar(key) || key.value === "<<") continue;
+        if (seen.has(key.value)) report(key, "DUPLICATE_KEY", describeDuplicateKey(String(key.value)));
+        seen.add(key.value);
       }
     },
   });
@@ -86,5 +106,5 @@ function serializeValues(documents: readonly Document[]): string {
 
 /** Removes the position and the source excerpt from a message, because the editor shows them itself. */
 function stripLocation(message: string): string {
-  return message.replace(/ at line \d+, column \d+:?[^]*$/, "").replace(/\s*:?\s*$/, ".");
+  return message.replace(/ at line \d+, column \d+:?[^]*$/, "").replace(/\s*[:.]?\s*$/, ".");
 }

@@ -43,7 +43,13 @@ export class TransferDialog extends Dialog {
   private readonly form = new FormController<Job | null>(this, {
     describe: () => `Rename ${truncateName(this.path)}`,
     isValid: () => this.isValid,
-    send: () => (this.isLeafRename ? this.rename() : Promise.resolve({ ok: true, error: null, value: null })),
+    send: async () => {
+      const { path } = this.destination;
+      await this.counter.firstCount;
+      if (!this.isConnected || !this.isValid || path !== this.destination.path)
+        return { ok: false, error: null, value: {} };
+      return this.isLeafRename ? this.rename() : { ok: true, error: null, value: null };
+    },
     onSuccess: (job) =>
       job && !isDryRun(job)
         ? this.services.dialogs.open(new JobDialog(job.id, { getFollowUps: this.getFollowUps }))
@@ -73,8 +79,9 @@ export class TransferDialog extends Dialog {
     return this.operation === "copy";
   }
 
+  /** The user can press Enter before the znodes have been counted. */
   private get isValid(): boolean {
-    return this.destination.error === "" && this.counter.total?.exists === true;
+    return this.destination.error === "" && !this.counter.error && this.counter.total?.exists !== false;
   }
 
   /** The user can press Enter before the page knows whether the destination is free. The dry run then finds out. */

@@ -1,6 +1,6 @@
 // Navigates the tree to a path. The tree loads children in pages, so it cannot scroll to a znode until it knows the
 // znode's index among its siblings.
-import { escapeInvisible } from "../../format/names";
+import { escapeInvisible, nameContains } from "../../format/names";
 import { ancestorsOf, getPathError, nameOf, parentOf, ROOT } from "../../format/paths";
 import { getUnreadReason } from "../../live/on_demand";
 import type { Children, Znode } from "../../live/protocol";
@@ -86,6 +86,11 @@ export class PathFinder extends Observable {
     this.waiter = new TopicWaiter(topics);
   }
 
+  /** Whether `goTo` is running. Only the user may interrupt it: the tree also scrolls when search results move it. */
+  get isGoingToPath(): boolean {
+    return this.message !== "" && !this.hasFailed;
+  }
+
   /** Selects the path that the user entered and returns true. On failure, sets `message` and returns false. */
   async goTo(path: string): Promise<boolean> {
     const signal = this.reset();
@@ -108,6 +113,7 @@ export class PathFinder extends Observable {
 
   /** Scrolls to a znode that was selected elsewhere. If it is not found, waits briefly in case it was just created. */
   async show(path: string): Promise<void> {
+    if (this.isGoingToPath) return;
     const signal = this.reset();
     if (this.tree.isVisible(path)) return;
     const wasFound = await this.expandTo(path, signal);
@@ -167,7 +173,7 @@ export class PathFinder extends Observable {
     for (const current of [...ancestorsOf(path), path].slice(1)) {
       const parent = parentOf(current);
       const { filter } = this.tree.getChildQuery(parent);
-      if (!nameOf(current).includes(filter)) this.tree.setChildQuery(parent, { filter: "" });
+      if (!nameContains(nameOf(current), filter)) this.tree.setChildQuery(parent, { filter: "" });
     }
   }
 

@@ -178,6 +178,7 @@ export interface RenderableTree {
   /** Scrolls to a requested znode if its line has become known. Returns whether it did. */
   revealPendingPath(): boolean;
   cancelReveal(): void;
+  readonly finder: { readonly isGoingToPath: boolean };
 }
 
 /**
@@ -224,7 +225,7 @@ export class TreeRenderer {
     if (!dom) return;
     const hasMoved = viewport.handleScroll(dom.scroller.scrollTop);
     if (!hasMoved) return;
-    this.tree.cancelReveal();
+    if (!this.tree.finder.isGoingToPath) this.tree.cancelReveal();
     this.prefetcher.recordScroll(viewport.top / ROW_HEIGHT_PX);
     viewport.saveAnchors(this.model.layout);
     // Browsers limit an element's height. A longer list is compressed to fit, so its rows must move on every scroll.

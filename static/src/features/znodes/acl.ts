@@ -188,6 +188,7 @@ export class InspectedAcl extends Observable {
   private acl: ZnodeAcl | null = null;
   private path = "";
   private isStale = false;
+  private revision = "";
   private latestRequestId = 0;
 
   constructor(private readonly api: ApiClient) {
@@ -205,6 +206,12 @@ export class InspectedAcl extends Observable {
 
   ensureLoaded(path: string, nowMs: number): void {
     if (path !== this.path || this.isStale) void this.load(path, nowMs);
+  }
+
+  /** Reloads the ACL if `revision` has changed. It sums up what the page knows about the ACL from other sources. */
+  setRevision(revision: string): void {
+    if (revision !== this.revision) this.invalidate();
+    this.revision = revision;
   }
 
   /** Makes the next `ensureLoaded` reload the ACL. Call this after changing any ACL. */
@@ -226,11 +233,8 @@ export class InspectedAcl extends Observable {
     // With `allowStale`, the last known ACL is accepted while ZooKeeper is unreachable.
     const { acl, error } = await fetchAcl(this.api, path, { allowStale: true });
     if (requestId !== this.latestRequestId) return;
-    // If a reload fails, the previous ACL stays visible with its timestamp.
-    if (acl) {
-      this.acl = acl;
-      this.loadedAtMs = nowMs;
-    }
+    this.acl = acl;
+    this.loadedAtMs = nowMs;
     this.error = error;
     this.isLoading = false;
     this.notify();

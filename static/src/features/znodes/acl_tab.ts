@@ -57,7 +57,7 @@ export class AclTab extends AppComponent {
     return html`${aclList(acl.entries)}
       <p class="acl-meta">
         ${this.view.playback ? "This is the current ACL. See the History tab for earlier changes." : nothing} Version
-        ${acl.aversion}, loaded at ${formatTimeOfDay(loadedAtMs)}. ACLs do not update live.
+        ${acl.aversion}, loaded at ${formatTimeOfDay(loadedAtMs)}. Changes by other clients need a reload.
         <button type="button" class="btn-text" aria-busy=${isLoading} @click=${reload}>Reload</button>
       </p>`;
   }

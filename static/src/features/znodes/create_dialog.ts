@@ -66,7 +66,12 @@ export class CreateDialog extends Dialog {
   private readonly form = new FormController<WriteResult>(this, {
     describe: () => `Create ${truncateName(this.path)}`,
     isValid: () => this.isValid,
-    send: () => this.services.api.request("POST", "/api/znodes", { body: this.buildRequest() }),
+    send: async () => {
+      const request = this.buildRequest();
+      const data = await this.data.prepare();
+      if (!data.ok) return data;
+      return this.services.api.request("POST", "/api/znodes", { body: { ...request, data: data.value } });
+    },
     onSuccess: (result) => this.handleCreated(result.path ?? this.path),
   });
 
@@ -238,7 +243,6 @@ export class CreateDialog extends Dialog {
     const { mode, ttlMs } = this;
     return {
       path: this.path,
-      data: this.data.input.requestData,
       kind: mode,
       sequential: this.isSequential,
       parents: this.createParents,

@@ -1,12 +1,13 @@
 // The field for the data of a new znode, which is typed or read from a file.
 import { Task } from "@lit/task";
 import { html, nothing, type ReactiveController, type TemplateResult } from "lit";
-import { LARGER_VALUE_ADVICE, MAX_DATA_BYTES } from "../../api/client";
+import { LARGER_VALUE_ADVICE, MAX_DATA_BYTES, type Outcome } from "../../api/client";
 import { toBase64 } from "../../format/bytes";
+import { findDeclaredCharset, guessSyntax, isUtf8OrUndeclared } from "../../format/content";
 import { escapeInvisible } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
 import type { AppComponent } from "../../ui/app_component";
-import type { FieldEditor, FieldSyntax } from "../../ui/editor_launcher";
+import type { FieldEditor, FieldIssue, FieldSyntax } from "../../ui/editor_launcher";
 
 export type InputFormat = "text" | "hex" | "base64" | "file";
 
@@ -121,14 +122,34 @@ export class DataField implements ReactiveController {
     this.editorClass = new Task(host, { args: () => [], task: async () => host.services.editor.loadField?.() });
   }
 
-  /** Guesses from the name and the first characters, because the text need not be valid. */
   private get syntax(): FieldSyntax {
     const { format, text } = this.input;
     if (format !== "text") return format === "hex" ? "hex" : "text";
-    // A letter after "[" suggests the section of an INI file.
-    if (this.getName().endsWith(".json") || /^\s*(\{|\[(?![a-z]))/i.test(text)) return "json";
-    return /^\s*</.test(text) ? "xml" : "text";
+    return guessSyntax(this.getName(), text);
   }
+
+  /**
+   * Returns the data for the request, in the encoding that it declares. Fails if the text has a syntax error that has
+   * not been shown yet.
+   */
+  async prepare(): Promise<Outcome<DataInput["requestData"]>> {
+    const { input, editor } = this;
+    if (editor && !this.syntaxWarning) {
+      editor.setSyntax(this.syntax);
+      this.showIssues(await editor.findIssues());
+      if (this.syntaxWarning) return { ok: false, error: null, value: {} };
+    }
+    if (input.format !== "text" || isUtf8OrUndeclared(findDeclaredCharset(input.text)))
+      return { ok: true, error: null, value: input.requestData };
+    const body = { text: input.text, as: "xml" } as const;
+    const outcome = await this.host.services.api.request("POST", "/api/encode", { body });
+    return outcome.ok ? { ...outcome, value: { encoding: "base64", value: outcome.value.data } } : outcome;
+  }
+
+  private readonly showIssues = ([issue]: readonly FieldIssue[]): void => {
+    this.syntaxWarning = issue ? `Line ${issue.line}: ${issue.message}` : "";
+    this.host.requestUpdate();
+  };
 
   hostUpdated(): void {
     const Editor = this.editorClass.value;
@@ -138,11 +159,11 @@ export class DataField implements ReactiveController {
       text: this.input.text,
       syntax,
       eol: "\n",
-      onChange: () => this.update({ text: this.editor!.text }),
-      onValidate: ([issue]) => {
-        this.syntaxWarning = issue ? `Line ${issue.line}: ${issue.message}` : "";
-        this.host.requestUpdate();
+      onChange: () => {
+        this.syntaxWarning = "";
+        this.update({ text: this.editor!.text });
       },
+      onValidate: this.showIssues,
     });
     if (this.editor.syntax !== syntax) this.editor.setSyntax(syntax);
   }

@@ -59,7 +59,7 @@ export class FilteredDeleteConfirmation extends Dialog {
   }
 
   protected override render(): TemplateResult {
-    const { path } = this.filter;
+    const { path, older_than_seconds: ageSeconds } = this.filter;
     const count = this.dryRun.report?.counts["delete"] ?? 0;
     const questions = (this.dryRun.report?.questions ?? []).map(toQuestion);
     const obstacle = this.dryRun.plan?.obstacle;
@@ -69,7 +69,10 @@ export class FilteredDeleteConfirmation extends Dialog {
     };
     return this.form.render(
       html`${pathHeading(`${label} under`, path, "?")}
-        <p class="job-status">${escapeInvisible(this.dryRun.message)}</p>
+        <p class="job-status">
+          ${ageSeconds ? html`<b>Older than ${spellOutAge(ageSeconds)}:</b>` : nothing}
+          ${escapeInvisible(this.dryRun.message)}
+        </p>
         ${questions.map((question) => renderQuestion(question, this.filter, this.answer))}
         ${errorNote(obstacle && obstacle.code !== "needs-choice" ? obstacle : null)}
         ${renderWriteWarnings([this.dryRun])}
@@ -139,6 +142,7 @@ export class FilteredDeleteDialog extends Dialog {
       path: this.path,
       pattern: this.pattern,
       syntax: this.isRegex ? "regex" : "glob",
+      match_decoded: true,
       older_than_seconds: ageSeconds,
       keep_newest: keepCount,
       depth: depth ?? 1,
@@ -153,14 +157,14 @@ export class FilteredDeleteDialog extends Dialog {
       label: "Name pattern",
       value: this.pattern,
       autofocus: true,
-      hint: `Matches the whole name, such as ${this.isRegex ? String.raw`lock-\d+` : "lock-*"}.`,
+      hint: `Matches the whole name, such as ${this.isRegex ? String.raw`lock-\d+ or .*:20880.*` : "lock-* or *:20880*"}.`,
       onInput: (value) => (this.pattern = value),
     });
     const ageField = textField({
       label: "Older than",
       value: this.ageText,
       hint: "Since the last write or change of children, such as 12h or 7d.",
-      error: parseAge(this.ageText) === "invalid" ? "Enter a number and s, min, h or d." : "",
+      error: getAgeError(this.ageText),
       onInput: (value) => (this.ageText = value),
     });
     const keepField = textField({
@@ -243,6 +247,18 @@ function parseAge(text: string): number | null | "invalid" {
   const hasUnit = /[a-z]/i.test(text);
   const ageMs = parseDuration(text);
   return hasUnit && ageMs !== null ? Math.ceil(ageMs / 1_000) : "invalid";
+}
+
+function getAgeError(text: string): string {
+  if (/\d\s*M\s*$/.test(text)) return "M could mean minutes or months. Enter 1 min, or 30 d.";
+  return parseAge(text) === "invalid" ? "Enter a number and s, min, h or d." : "";
+}
+
+/** Uses the largest unit that needs no rounding, as in "90 minutes". */
+function spellOutAge(seconds: number): string {
+  const units = Object.entries({ day: 86_400, hour: 3_600, minute: 60 });
+  const [unit, unitSeconds] = units.find(([, length]) => seconds % length === 0) ?? ["second", 1];
+  return pluralize(seconds / unitSeconds, unit);
 }
 
 /** Parses a positive integer. Returns null if the text is empty. */

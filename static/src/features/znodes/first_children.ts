@@ -1,7 +1,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import { clusterUrl } from "../../api/urls";
-import { escapeInvisible } from "../../format/names";
+import { decodeUrlName, escapeInvisible } from "../../format/names";
 import { formatBytes, pluralize } from "../../format/numbers";
 import { joinPath } from "../../format/paths";
 import { renderTruncatedName } from "../../format/truncated_names";
@@ -79,7 +79,8 @@ export class FirstChildren extends AppComponent {
     const { playback, now } = this.view;
     const url = clusterUrl(`/znodes?znode=${encodeURIComponent(path)}${playback ? `&at=${Math.ceil(now)}` : ""}`);
     return html`<li>
-      <a class="link" href=${url} @click=${onPlainClick(open)}>${renderTruncatedName(name)}</a><bdi>${value}</bdi>
+      <a class="link" href=${url} @click=${onPlainClick(open)}>${renderTruncatedName(decodeUrlName(name))}</a
+      ><bdi>${value}</bdi>
     </li>`;
   };
 }

@@ -91,6 +91,11 @@ export class ZnodePane extends AppComponent {
       this.pendingRange = null;
     }
     this.applyNavigationRequest();
+    // ZooKeeper has no watch for ACLs, so also reload the ACL after each job, such as a recursive change or its undo.
+    const { jobs, znodeActions } = this.services;
+    const endedJobs = jobs.all.filter(({ state }) => state !== "running").map(({ id }) => id);
+    const { stat, unreadable } = this.znode ?? {};
+    znodeActions.inspectedAcl.setRevision([stat?.czxid, stat?.aversion, unreadable, ...endedJobs].join());
   }
 
   /** Another component can ask this pane to show the changes in a time range, or to highlight a search match. */

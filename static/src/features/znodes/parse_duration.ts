@@ -9,7 +9,7 @@ const MAX_TTL_MS = 2 ** 40 - 1;
  */
 export function parseDuration(text: string): number | null {
   const match = /^\s*(\d+(?:\.\d+)?)\s*(ms|s|min|m|h|d)?\s*$/i.exec(text);
-  if (!match) return null;
+  if (!match || match[2] === "M") return null; // "M" often stands for months.
   const [, amount, unit = "s"] = match;
   const durationMs = Math.round(Number(amount) * (UNIT_MS[unit.toLowerCase()] ?? NaN));
   return durationMs >= 1 && durationMs <= MAX_TTL_MS ? durationMs : null;

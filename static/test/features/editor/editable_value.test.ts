@@ -6,7 +6,15 @@ import { convertSyntax, toContentBytes } from "../../../src/features/editor/edit
 import { decodedAs, open, utf8 } from "./value_fixtures";
 
 /** A value's layout records how its text was stored. This one had a byte order mark and CRLF line endings. */
-const bomAndCrlf = { text: "a", bom: true, eol: "\r\n" as const, savesOnOneLine: false, originalLine: "" };
+const bomAndCrlf = {
+  text: "a",
+  bom: true,
+  eol: "\r\n" as const,
+  savesOnOneLine: false,
+  originalLine: "",
+  declaredCharset: "",
+  usesEscapes: false,
+};
 
 describe("a value", () => {
   test("converts to hex and back", () => {

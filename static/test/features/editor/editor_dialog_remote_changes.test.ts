@@ -40,8 +40,7 @@ it("updates the age of another client's change", async () => {
 });
 
 it("does not overwrite a conflicting change with the save shortcut", async () => {
-  // The user appends lines to "first", and the other client changes that line. Changes to adjacent lines conflict.
-  harness.typeAtEnd("\nlast\nmine");
+  harness.typeAtEnd(" mine");
   await writeConcurrently("FIRST", STAT_V1);
   expect(harness.dialogText).toContain("Conflict at line 1:");
   await harness.pressCtrlS();
@@ -69,13 +68,25 @@ it("returns from the review with Escape, without asking to close", async () => {
   await writeConcurrently("theirs", STAT_V1);
   expect(harness.dialogText).toContain("Conflict at line 1:");
   await harness.press("Escape");
-  expect(harness.dialog.editor.session.conflict).toBeNull();
-  expect(harness.dialogText).toContain("changes from version 1");
+  expect(harness.dialogText).not.toMatch(/merged/i);
   expect(harness.dialogText).not.toContain("Close without saving?");
-  // Both sides changed the only line. The user's edit wins such a conflict, so nothing of "theirs" remains.
   expect(harness.dialog.editor.text).toBe("first mine");
   await harness.press("Escape");
   expect(harness.dialogText).toContain("Close without saving?");
+});
+
+it("keeps a conflict open until the user has chosen", async () => {
+  harness.typeAtEnd(" mine");
+  await writeConcurrently("theirs", STAT_V1);
+  await harness.press("Escape");
+  harness.typeAtEnd("!");
+  publishUpdate({ exists: true, stat: STAT_V1 });
+  await harness.page.settle();
+  expect(harness.dialogText).toContain("Version 1 conflicts with your edits.");
+  await harness.pressCtrlS();
+  await waitFor(() => expect(harness.dialogText).toContain("Conflict at line 1:"));
+  await harness.pressCtrlS();
+  expect(harness.page.writes).not.toContain("PUT /api/znodes");
 });
 
 it("keeps the close prompt open when a conflict arrives", async () => {

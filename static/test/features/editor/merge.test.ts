@@ -24,10 +24,35 @@ describe("merge", () => {
     expect(merge(base, theirs, mine)).toMatchObject({ text: "a\nmine\nc\nd\nE\n", conflictLines: [2] });
   });
 
-  test("treats adjacent changes as a conflict", () => {
-    const theirs = "a\nB\nc\nd\ne\n";
-    const mine = "a\nb\nC\nd\ne\n";
-    expect(merge(base, theirs, mine)).toMatchObject({ text: mine, conflictLines: [2] });
+  test.each([
+    ["a\nB\nc\nd\ne\n", "a\nb\nC\nd\ne\n", "a\nB\nC\nd\ne\n"],
+    ["a\nB\nx\nc\nd\ne\n", "a\nb\nC\nd\ne\n", "a\nB\nx\nC\nd\ne\n"],
+    ["a\nb\nx\nc\nd\ne\n", "a\nB\nC\nd\ne\n", "a\nB\nx\nC\nd\ne\n"],
+    ["a\nc\nd\ne\n", "a\nb\nC\nd\ne\n", "a\nC\nd\ne\n"],
+  ])("merges the neighboring changes of %j and %j", (first, second, text) => {
+    expect(merge(base, first, second)).toMatchObject({ text, conflictLines: [] });
+    expect(merge(base, second, first)).toMatchObject({ text, conflictLines: [] });
+  });
+
+  test("treats a line that was appended to a deleted block as a conflict", () => {
+    expect(merge(base, "a\nb\nc\nx\nd\ne\n", "a\nd\ne\n")).toMatchObject({ conflictLines: [2] });
+  });
+
+  test("has the changes of both sides unless it reports a conflict", () => {
+    const random = createRandom(9);
+    const baseLines = Array.from({ length: 8 }, (_, index) => `line${index}`);
+    const editRandomly = (side: string): string[] =>
+      baseLines.flatMap((line) => [[], [side + line], [line, side + line]][random.below(12)] ?? [line]);
+    let mergedCount = 0;
+    for (let round = 0; round < 1_000; round += 1) {
+      const [theirs, mine] = [editRandomly("their-"), editRandomly("my-")];
+      const { text, conflictLines } = merge(baseLines.join("\n"), theirs.join("\n"), mine.join("\n"))!;
+      if (conflictLines.length) continue;
+      mergedCount += 1;
+      const isExpected = (line: string) => !baseLines.includes(line) || (theirs.includes(line) && mine.includes(line));
+      expect(text.split("\n").sort()).toEqual([...new Set([...theirs, ...mine])].filter(isExpected).sort());
+    }
+    expect(mergedCount).toBeGreaterThan(400);
   });
 
   test("treats their deletion of a line that I changed as a conflict", () => {

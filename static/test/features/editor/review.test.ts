@@ -1,10 +1,13 @@
 // A review is the diff that the user sees before saving. `left` is the znode's current value, `right` is the edited
 // value, and `data` holds the bytes to save. Line numbers start at 1.
+import { gzipSync, zlibSync } from "fflate";
 import { describe, expect, test } from "vitest";
 import type { DecodedData } from "../../../src/api/decoded_data";
 import type { VersionedData } from "../../../src/features/editor/requests";
 import { createReview, type Review } from "../../../src/features/editor/review";
-import { decodedAs, open as openInEditor, utf8 } from "./value_fixtures";
+import { toBase64, toHex } from "../../../src/format/bytes";
+import { random as createRandom } from "../tree/random";
+import { decodedAs, encodeCharset, open as openInEditor, utf8 } from "./value_fixtures";
 
 describe("createReview", () => {
   // The server's analysis of a znode's format. The editor indents single-line JSON, and shows anything else as it is.
@@ -31,7 +34,7 @@ describe("createReview", () => {
     const currentValue = await openInEditor(currentData.data, decoded);
     // A three-way merge is needed only if another client has changed the znode.
     const mergeBase = theirs === original ? null : originalValue;
-    return createReview(currentData, currentValue, editedValue, mergeBase);
+    return createReview(currentData, currentValue, editedValue, mergeBase, encodeCharset);
   }
 
   test("shows single-line JSON formatted and saves it on one line", async () => {
@@ -73,15 +76,15 @@ describe("createReview", () => {
   });
 
   test("keeps the user's lines in a conflict, and reports where the conflict starts", async () => {
-    // The other client changed lines 1 and 2, and the user changed line 2. Both lines form one conflict.
+    // The other client changed lines 1 and 2, and the user changed line 2.
     const result = await review({
       original: "a\r\nb\r\nc",
       theirs: "A\r\nB\r\nc",
       edit: (text) => text.replace("b", "mine"),
       decoded: decodedAsText,
     });
-    expect(result.conflictLines).toEqual([1]);
-    expect(toText(result.data)).toBe("a\r\nmine\r\nc");
+    expect(result.conflictLines).toEqual([2]);
+    expect(toText(result.data)).toBe("A\r\nmine\r\nc");
   });
 
   test("preserves mixed line endings", async () => {
@@ -106,15 +109,95 @@ describe("createReview", () => {
     expect(result.left, "the diff must show the line endings as they are stored").toBe(theirs);
   });
 
-  test("does not merge if the result would be invalid JSON", async () => {
+  test("reports a merge that results in invalid JSON", async () => {
     // The other client appends ",2" and the user deletes "1", which would merge to "[,2]". The blank lines keep the
-    // two changes apart, so that they do not conflict. The user's text is then saved without the other change.
+    // two changes apart, so that they do not conflict.
     const result = await review({
       original: "[\n \n1\n \n]",
       theirs: "[\n \n1\n \n,2]",
       edit: (text) => text.replace("1", ""),
     });
-    expect([result.isMerged, toText(result.data)]).toEqual([false, "[\n \n\n \n]"]);
+    expect(result.issue).toMatchObject({ line: 5 });
+  });
+
+  test.each([
+    ["yaml", "a: 1\nb: 2\n", "retries: 3\n", "retries: 5\n"],
+    ["properties", "a=1\nb=2\n", "retries=3\n", "retries=5\n"],
+  ])("reports a key that both sides have added to %s", async (format, original, theirLine, myLine) => {
+    const decoded = decodedAs([format], format);
+    const result = await review({ original, theirs: theirLine + original, edit: (text) => text + myLine, decoded });
+    expect(result).toMatchObject({
+      conflictLines: [],
+      issue: { line: 4, message: "The key 'retries' appears twice." },
+    });
+  });
+
+  test.each([
+    ["city=K\\u00f6ln\nx=", "properties", "\\u00fc"],
+    ["city=Köln\\u00f6\nx=", "properties", "ü"],
+    ["dir=C:\\\\u00f6\nx=", "properties", "ü"],
+    ["city: K\\u00f6ln\nx: ", "yaml", "ü"],
+  ])("saves a letter after %j in %s as %j", async (original, format, saved) => {
+    const result = await review({ original, edit: (text) => `${text}ü`, decoded: decodedAs([format], format) });
+    expect(toText(result.data)).toBe(original + saved);
+  });
+
+  test.each([
+    ["ISO-8859-1", "ISO-8859-1", [0xfc]],
+    ["UTF-8", "ISO-8859-1", [0xfc]],
+    ["ISO-8859-1", "UTF-8", [0xc3, 0xbc]],
+    ["utf-16", "utf-16", [0xc3, 0xbc]],
+  ])("saves XML that declared %s and now declares %s in that encoding", async (before, after, bytes) => {
+    const result = await review({
+      original: `<?xml version="1.0" encoding="${before}"?><a>x</a>`,
+      edit: (text) => text.replace(before, after).replace(">x<", ">ü<"),
+      decoded: decodedAs(["xml"], "xml"),
+    });
+    expect([...result.data]).toEqual([
+      ...utf8(`<?xml version="1.0" encoding="${after}"?><a>`),
+      ...bytes,
+      ...utf8("</a>"),
+    ]);
+  });
+
+  test("changes only the bytes of a replaced token", async () => {
+    const random = createRandom(11);
+    const tokens = '{ "host" : "db1" , "pool" : 10 , "on" : [ true , 10 , { } , [ ] , { "x" : null } ] }'.split(" ");
+    for (let round = 0; round < 200; round += 1) {
+      const spaced = tokens.map((token) => token + ["", " ", "  ", "\t"][random.below(4)]).join("");
+      const token = ['"host"', '"db1"', "10", "true", "null"][random.below(5)]!;
+      const edit = (text: string) => text.replace(token, token.startsWith('"') ? '"new"' : "25");
+      expect(toText((await review({ original: spaced, edit })).data)).toBe(edit(spaced));
+    }
+  });
+
+  test("keeps the spaces inside the braces when a key is added", async () => {
+    const edit = (text: string) => text.replace("10", '25, "x": 1');
+    const result = await review({ original: '{ "host": "db1", "pool": 10 }', edit });
+    expect(toText(result.data)).toBe('{ "host": "db1", "pool": 25, "x": 1 }');
+  });
+
+  test("saves the same bytes without an edit, whatever the decoder", async () => {
+    const random = createRandom(13);
+    const parts = ['{ "a" : [1 ,2] }', '<?xml version="1.0" encoding="ISO-8859-1"?>', "a=\\u00f6", "ü", "😀", "\ufeff"];
+    parts.push("\r\n", "\n", "\r", " ", "\0", "447723456733");
+    const wrappers: Record<string, (bytes: Uint8Array) => Uint8Array> = {
+      base64: (bytes) => utf8(toBase64(bytes)),
+      hex: (bytes) => utf8(toHex(bytes)),
+      gzip: (bytes) => gzipSync(bytes),
+      zlib: (bytes) => zlibSync(bytes),
+      snappy: (bytes) => bytes,
+      "text-latin1": (bytes) => bytes,
+    };
+    const formats = "json xml yaml properties text url number msgpack cbor java protobuf thrift raw".split(" ");
+    for (const format of formats)
+      for (const wrapper of ["", "", "", ...Object.keys(wrappers)]) {
+        const content = utf8(Array.from({ length: 1 + random.below(3) }, () => parts[random.below(12)]).join(""));
+        const data = wrappers[wrapper]?.(content) ?? content;
+        const value = await openInEditor(data, decodedAs([wrapper, format].filter(Boolean), format));
+        const result = await createReview({ version: 0, mzxid: "", data }, value, value, null, encodeCharset);
+        expect([wrapper, format, toHex(result.data)]).toEqual([wrapper, format, toHex(data)]);
+      }
   });
 
   test("shows hex if only the line endings differ", async () => {

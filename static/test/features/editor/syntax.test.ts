@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { countHexBytes, formatHexLines, hexLineToAscii, parseHexLines } from "../../../src/features/editor/hex";
-import { compactJson, findJsonIssue } from "../../../src/features/editor/json";
-import { findPropertiesIssues } from "../../../src/features/editor/syntax_tools";
+import { compactJson, findJsonIssues } from "../../../src/features/editor/json";
+import { findPropertiesIssues, findSyntaxIssues } from "../../../src/features/editor/syntax_tools";
 import { findYamlIssues, formatYaml } from "../../../src/features/editor/yaml";
 import { formatJson } from "../../../src/format/content";
 import { random as createRandom } from "../tree/random";
@@ -42,21 +42,21 @@ describe("JSON", () => {
     '{"a" ▶1}',
     "{▶'a': 1}",
     '[▶"a',
-    "[▶01]",
+    "[0▶1]",
     "[▶tru]",
     '{"a": ▶}',
     "[1▶",
     "1 ▶2",
-    '"▶\\x"',
-    '"a▶\nb"',
+    '▶"\\x"',
+    '▶"a\nb"',
     "▶",
     "[▶+1]",
-    // A missing comma is reported directly after the preceding value.
-    "[1▶ 2]",
-    '{\n  "a": 1▶\n  "b": 2\n}',
+    "[1 ▶2]",
+    '{"pool": 11,▶,,}',
+    '{"a": {"a": 1}, ▶"a": 2}',
   ])("locates the error in %j", (markedText) => {
     const { text, errorIndex } = parseErrorMarker(markedText);
-    expect(findJsonIssue(text)?.from).toBe(errorIndex);
+    expect(findJsonIssues(text)[0]?.from).toBe(errorIndex);
   });
   test("agrees with JSON.parse on mutated input", () => {
     const random = createRandom(7);
@@ -81,7 +81,7 @@ describe("JSON", () => {
         parses = false;
       }
       // The text is included so that a failure shows the input.
-      expect([text, findJsonIssue(text) === null]).toEqual([text, parses]);
+      expect([text, !findJsonIssues(text, { allowsDuplicates: true }).length]).toEqual([text, parses]);
     }
   });
   test("compacting removes only the whitespace between tokens", () => {
@@ -99,9 +99,23 @@ describe("JSON", () => {
   });
 });
 
-test("properties files are invalid only with a malformed Unicode escape", () => {
+test("properties are invalid only with a malformed Unicode escape or a duplicate key", () => {
   expect(findPropertiesIssues("a=b\\u00e4\\n\nc")).toEqual([]);
   expect(findPropertiesIssues("a=\\u00g").map(({ from }) => from)).toEqual([2]);
+  expect(findPropertiesIssues("# C:\\users\na=1,\\\n a=2\na : 3").map(({ from }) => from)).toEqual([22]);
+});
+
+test.each([
+  ["xml", "<a><!-- x <!▶-- y --><b/></a>"],
+  ["xml", '<!DOCTYPE a [<!ENTITY e "x">]>\n<a>&e;▶&f;</a>'],
+  ["xml", '<!DOCTYPE a SYSTEM "a.dtd">\n<a>&nbsp;<b>▶</a>'],
+  ["xml", '<!DOCTYPE a [<!ENTITY e SYSTEM "e.xml">]><a>&e;</a>'],
+  ["xml", "<a>x ▶& y</a>"],
+  ["yaml", "hosts: ▶*.example.com"],
+  ["yaml", "a: ▶*x\nb: &x 1"],
+] as const)("locates any error in the %s %j", async (syntax, markedText) => {
+  const { text, errorIndex } = parseErrorMarker(markedText);
+  expect((await findSyntaxIssues(text, syntax))[0]?.from ?? -1).toBe(errorIndex);
 });
 
 describe("YAML", () => {

@@ -41,6 +41,16 @@ test("goes to an entered path under a parent with many children", async () => {
   expect(getRow(childName(876)).getAttribute("aria-selected")).toBe("true");
 });
 
+test("goes to an entered path although the search results move the tree meanwhile", async () => {
+  await page.render();
+  await page.advance();
+  await goToPath(`/wide/${childName(500)}`);
+  const lookup = goToPath(`/wide/${childName(876)}`);
+  scrollTreeTo(getScroller().scrollTop - ROW_HEIGHT_PX);
+  await lookup;
+  expect(page.view.selection).toEqual({ kind: "znode", path: `/wide/${childName(876)}` });
+});
+
 test("explains an invalid or missing path", async () => {
   await page.render();
   await page.advance();

@@ -48,3 +48,13 @@ it("warns about what the history cannot restore before asking for the path", asy
   // The button stays disabled until the user confirms by typing the path.
   expect(page.button("Delete 5 znodes").disabled).toBe(true);
 });
+
+it("refuses 1M as ambiguous, and spells out the age in the review", async () => {
+  const page = await openDialog();
+  await enterAge(page, "1M");
+  expect(page.text()).toContain("minutes or months");
+  expect(page.button("Dry run").disabled).toBe(true);
+  await enterAge(page, "1m");
+  await page.click("Dry run");
+  expect(page.text()).toContain("Older than 1 minute:");
+});

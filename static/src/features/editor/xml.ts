@@ -1,0 +1,23 @@
+// Checks that XML is well-formed. The parser is large, so this module is loaded on demand.
+import { parseXmlDocument } from "slimdom";
+import type { SyntaxIssue } from "./syntax";
+
+/** Matches a document type with an external subset or a parameter entity. The parser loads neither. */
+const EXTERNAL_DECLARATIONS = /<!DOCTYPE\s+[^\s[>]+\s+(?:SYSTEM|PUBLIC)\s|<!ENTITY\s+%/;
+
+/** Returns the first error, if there is one. `DOMParser` is not used, because its errors vary among browsers. */
+export function findXmlIssues(text: string): SyntaxIssue[] {
+  // Those declarations may define any entity, so references are replaced with text of the same length.
+  const source = EXTERNAL_DECLARATIONS.test(text) ? text.replace(/&([\p{L}_][\p{L}\d_.-]*);/gu, "_$1_") : text;
+  try {
+    parseXmlDocument(source);
+    return [];
+  } catch (error) {
+    const [reason = "", position = ""] = (error as Error).message.split("\n");
+    const [line = 1, column = 1] = position.match(/\d+/g)?.map(Number) ?? [];
+    const from = text.split("\n", line - 1).reduce((offset, { length }) => offset + length + 1, column - 1);
+    const message = text[from] === "&" && reason.startsWith("Parsing") ? "Write &amp; instead of '&'" : reason;
+    const detail = message.replace(/^Parsing document failed, |^non-well-formed element: /, "");
+    return [{ from, to: from + 1, message: `${detail.charAt(0).toUpperCase()}${detail.slice(1)}.` }];
+  }
+}
