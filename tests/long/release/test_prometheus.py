@@ -35,14 +35,16 @@ FAILS = "1 1 0x8"
 DISAPPEARS = "1 1 stale"
 
 
-def web_process(name: str, up: str = UP, bridge: str = UP, job: str = "zooscope", unknown: str = "") -> dict[str, str]:
+def web_process(
+    name: str, up: str = UP, bridge: str = UP, job: str = "zooscope", unknown: str = "", cluster: str = "a"
+) -> dict[str, str]:
     """Return the series of one target. By default, the status is unknown exactly while the bridge is down."""
     target = f'job="{job}", instance="{name}"'
     opposite = re.sub(r"\b[01]", lambda match: str(1 - int(match[0])), bridge)
     return {
         f"up{{{target}}}": up,
-        f'zooscope_bridge_up{{{target}, cluster="a"}}': bridge,
-        f'zooscope_health{{{target}, cluster="a", status="unknown"}}': unknown or opposite,
+        f'zooscope_bridge_up{{{target}, cluster="{cluster}"}}': bridge,
+        f'zooscope_health{{{target}, cluster="{cluster}", status="unknown"}}': unknown or opposite,
     }
 
 
@@ -86,6 +88,10 @@ CASES: dict[str, tuple[dict[str, str], list[str]]] = {
         [],
     ),
     "problem ends while the bridge is down": (web_process("x", bridge="1 1 0 0 0 1x5") | DEAD_SERVER, []),
+    "bridge of one of two clusters": (
+        web_process("x", bridge=FAILS) | DEAD_SERVER | web_process("x", cluster="b"),
+        ["ZooscopeBridgeDown", "server-unavailable"],
+    ),
     "cluster removed": (
         web_process("x", bridge=DISAPPEARS) | {'zooscope_bridge_up{cluster="b"}': UP} | DEAD_SERVER,
         [],
@@ -98,18 +104,51 @@ COUNT_BY_NAME = """count by (name) (label_replace(
 ))"""
 
 
-@pytest.mark.parametrize("case", CASES)
-def test_rules_fire_exactly_the_expected_alerts(case: str, tmp_path: Path) -> None:
-    series, alerts = CASES[case]
-    assertion = {
-        "expr": COUNT_BY_NAME,
-        "eval_time": "9m",
-        "exp_samples": [{"labels": f'{{name="{name}"}}', "value": 1} for name in alerts],
-    }
+for_each_labeling = pytest.mark.parametrize("target_cluster", ["", "kubernetes-1"])
+
+
+def run_promtool(
+    series: dict[str, str], target_cluster: str, results: dict[str, dict[str, int]], directory: Path
+) -> None:
+    """Check the samples of each expression in the ninth minute. ``target_cluster`` is a label of the targets."""
+    if target_cluster:
+        label = f'{{cluster="{target_cluster}", '
+        series = {
+            name.replace("cluster=", "exported_cluster=").replace("{", label): item for name, item in series.items()
+        }
+    assertions = [
+        {
+            "expr": expression,
+            "eval_time": "9m",
+            "exp_samples": [{"labels": key, "value": n} for key, n in samples.items()],
+        }
+        for expression, samples in results.items()
+    ]
     input_series = [{"series": name, "values": values} for name, values in series.items()]
-    test = {"interval": "1m", "input_series": input_series, "promql_expr_test": [assertion]}
-    (tmp_path / "test.json").write_text(json.dumps({"rule_files": [str(RULES)], "tests": [test]}))
-    subprocess.run(["promtool", "test", "rules", tmp_path / "test.json"], check=True)
+    test = {"interval": "1m", "input_series": input_series, "promql_expr_test": assertions}
+    (directory / "test.json").write_text(json.dumps({"rule_files": [str(RULES)], "tests": [test]}))
+    subprocess.run(["promtool", "test", "rules", directory / "test.json"], check=True)
+
+
+@for_each_labeling
+@pytest.mark.parametrize("case", CASES)
+def test_rules_fire_exactly_the_expected_alerts(case: str, target_cluster: str, tmp_path: Path) -> None:
+    series, alerts = CASES[case]
+    run_promtool(series, target_cluster, {COUNT_BY_NAME: {f'{{name="{name}"}}': 1 for name in alerts}}, tmp_path)
+
+
+@for_each_labeling
+def test_each_panel_shows_only_the_selected_cluster(target_cluster: str, tmp_path: Path) -> None:
+    dashboard = json.loads((ROOT / "deploy/grafana.json").read_text())
+    expressions = [target["expr"] for panel in dashboard["panels"] for target in panel["targets"]]
+    series = {
+        f'{metric}{{cluster="{cluster}", severity="warning", state="warning", status="healthy"}}': UP
+        for metric in re.findall(r"zooscope_\w+", " ".join(expressions))
+        for cluster in "ab"
+    }
+    results = {f"count by (cluster) ({item.replace('$cluster', 'b')})": {'{cluster="b"}': 1} for item in expressions}
+    variable = dashboard["templating"]["list"][1]["query"]["query"].removeprefix("query_result")
+    run_promtool(series, target_cluster, results | {variable: {'{cluster="a"}': 1, '{cluster="b"}': 1}}, tmp_path)
 
 
 class Prometheus:

@@ -187,7 +187,7 @@ async def test_web_process_metrics_are_reported(operator: SignedInUser, hub: Fak
 
 DEPLOY = ROOT / "deploy"
 # Matches a metric in a PromQL expression. The groups are the "by (...)" labels, the metric name and the label selector.
-METRIC_PATTERN = re.compile(r"(?:by \(([^)]*)\) \()?\b(zooscope_\w+)(?:{([^}]*)})?")
+METRIC_PATTERN = re.compile(r"(?:by \(([^)]*)\) \((?:label_replace\()?)?\b(zooscope_\w+)(?:{([^}]*)})?")
 
 
 def find_expressions(document: Any) -> Iterator[tuple[str, str]]:
@@ -209,7 +209,7 @@ async def test_dashboard_and_rules_use_only_existing_metrics_and_labels(
     hub.bridges = {"a:7400": "up"}
     known_labels: dict[str, set[str]] = {}
     for metric, labels in parse_samples(await operator.browser.get("/metrics")):
-        known_labels.setdefault(metric, {"job", "instance"}).update(dict(labels))  # Prometheus adds these two.
+        known_labels.setdefault(metric, {"job", "instance", "exported_cluster"}).update(dict(labels))  # Prometheus's.
     expressions = [*find_expressions(yaml.safe_load((DEPLOY / name).read_text()))]
     # `zooscope backup` writes its own metrics. Its tests cover that rule.
     expressions = [pair for pair in expressions if "zooscope_backup_" not in pair[0]]
