@@ -12,7 +12,7 @@ from zkbridge.protocol.base import Ms
 from zkbridge.protocol.charts import MetricSeriesList, SeriesKind
 from zkbridge.protocol.overview import IncidentReport
 from zkbridge.protocol.problems import Incident
-from zkbridge.protocol.sessions import EndedSession, EndedSessions
+from zkbridge.protocol.sessions import LEARNER_ADVICE, EndedSession, EndedSessions
 
 KEY_FIGURES: dict[SeriesKind, str] = {
     "change_rate": "Changes per second",
@@ -35,6 +35,7 @@ def format_incident(cluster_title: str, report: IncidentReport, ended: EndedSess
     title = (problem.check == "application" and (problem.subject_name or problem.application)) or problem.title
     period = _format_interval(report.since, report.until)
     events = ((_format_interval(event.earliest, event.at), event.message, event.source) for event in report.events)
+    lacks_cause = any(session.estimated or not session.cause for session in ended.sessions)
     blocks = [
         f"# {escape(cluster_title)}: {escape(title)}",
         *_describe_incident(report.incident, report.until),
@@ -49,6 +50,7 @@ def format_incident(cluster_title: str, report: IncidentReport, ended: EndedSess
             map(_describe_session, reversed(ended.sessions)),
         ),
         "Only the latest sessions are listed." if ended.has_more else "",
+        f"Only the transaction stream tells for certain why a session ended. {LEARNER_ADVICE}" if lacks_cause else "",
         "## Key figures",
         f"These changed in the same period, measured in intervals of {_format_duration(report.charts.step_ms)}. "
         "Intervals without a measurement, such as while a server was unreachable, are not included.",

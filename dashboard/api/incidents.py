@@ -11,6 +11,7 @@ from msgspec import Meta
 
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api.actions import query_bridge
+from dashboard.api.incident_events import select_own_events
 from dashboard.api.incident_markdown import format_incident
 from dashboard.api.routing import File, Router
 from dashboard.core import clusters
@@ -99,4 +100,6 @@ async def _read_report(request: ApiRequest, incident_id: str) -> IncidentReport:
         charts = await query_bridge(request, calls.CHARTS_READ, ReadCharts(since - margin_ms, until + margin_ms))
     series = await asyncio.to_thread(charts.to_series)
     ordered = sorted(events.values(), key=lambda event: (event.at, event.id))
+    if incident.problem.registry:
+        ordered = list(select_own_events(incident, ordered))
     return IncidentReport(incident, since, until, ordered, series, has_more_events)

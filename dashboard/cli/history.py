@@ -23,6 +23,7 @@ from dashboard.cli.output import (
 )
 from zkbridge.protocol.events import MAX_EVENTS_PER_PAGE, EventKind
 from zkbridge.protocol.history import MAX_CHANGES_PER_PAGE
+from zkbridge.protocol.sessions import LEARNER_ADVICE
 
 POLL_INTERVAL_SECONDS = 1.0
 
@@ -128,8 +129,8 @@ def _read_changes(api: Api, query: Json, limit: int, *, follow: bool, has_learne
     if any(
         change["kind"] != "gap" and not (change["author"] or change["session"] or change["access"]) for change in page
     ):
-        condition = "the transaction stream is connected" if has_learner else "Zooscope runs with --learner"
-        note(f"Other clients' writes have an author only while {condition}.")
+        advice = "" if has_learner else f" {LEARNER_ADVICE}"
+        note(f"Other clients' writes have an author only while the transaction stream is connected.{advice}")
     if any(change["access"] for change in page):
         note("While Zooscope cannot read a znode, the changes at and under it are unknown.")
     after = ""

@@ -65,7 +65,9 @@ def _find_occurrence(clock: time, after_seconds: float) -> tuple[float, bool]:
 @options.command("zooscope silence add --subject 2 --start 22:00 --duration 1h --reason 'New disk'", name="add")
 @click.option("--reason", "--comment", required=True, metavar="TEXT", help="Why nobody needs to be notified.")
 @click.option("--check", metavar="ID", help="Only this check or rule.")
-@click.option("--subject", metavar="SUBJECT", help="Only this server ID, session ID, or path and its descendants.")
+@click.option(
+    "--subject", metavar="SUBJECT", help="Only this server, session, application, or path and its descendants."
+)
 @click.option("--problem", metavar="ID", help="Only this active problem, while it gets no worse.")
 @click.option("--start", type=parse_when, metavar="TIME", help="Start later, such as in 30m or at 22:00.")
 @click.option("--end", type=parse_when, metavar="TIME", help="End at this time, instead of --duration.")
@@ -81,7 +83,8 @@ def add(start: When | None, end: When | None, duration: int | None, **fields: st
     announce_cluster(options.get_flags().cluster)
     created = Api(options.get_flags().cluster).send("POST", "/silences", body)
     period = f"from {format_time(created['starts_at'])} to {format_time(created['expires_at'])}"
-    write_result(created, f"Silence {created['id']} covers {_describe_scope(created)} {period}.")
+    message = f"Silence {created['id']} covers {_describe_scope(created)} {period}. {created.get('coverage', '')}"
+    write_result(created, message.strip())
 
 
 @options.command("zooscope silence list", name="list")

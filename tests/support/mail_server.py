@@ -35,6 +35,7 @@ class MailServer:
         self.password = PASSWORD
         self.rejected_login_count = 0
         self.data_code = 250
+        self.is_refusing = True
 
     def authenticate(self, *arguments: Any) -> AuthResult:
         if arguments[-1] == LoginPassword(USER.encode(), self.password.encode()):
@@ -49,7 +50,7 @@ class MailServer:
         return "250 OK"
 
     async def handle_RCPT(self, server: Any, session: Any, envelope: Envelope, address: str, options: Any) -> str:  # noqa: N802
-        if address[:3].isdigit():
+        if self.is_refusing and address[:3].isdigit():
             return f"{address[:3]} {SERVER_TEXT}"
         envelope.rcpt_tos.append(address)
         return "250 OK"

@@ -25,7 +25,8 @@ _PATH = re.compile(r"(?:^|[\s`])/")
 
 def find_problem_subtree(problem: Json) -> Path:
     text = f"{problem['message']} {problem.get('evidence', '')}"
-    return _find_check_subtree(problem["check"], problem["subject_kind"], problem["subject"], text)
+    subject = problem.get("registry") or problem["subject"]
+    return _find_check_subtree(problem["check"], problem["subject_kind"], subject, text)
 
 
 def find_event_subtree(event: Json) -> Path:

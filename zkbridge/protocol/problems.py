@@ -59,6 +59,7 @@ class Silence(Message, frozen=True):
         subject: The subject that matches, or '' for all. A path includes its descendants.
         problem: The ID of the problem from which the silence was created. Only that problem then matches, and only
             while it is no worse than ``severity``, and has no other ``members``. None allows any members.
+        coverage: Says how many active problems match, even if the silence has not started. The wording can change.
     """
 
     reason: str
@@ -72,6 +73,7 @@ class Silence(Message, frozen=True):
     subject: str = ""
     problem: str = ""
     members: tuple[str, ...] | None = None
+    coverage: str = ""
 
 
 class Problem(Message, frozen=True):
@@ -105,6 +107,7 @@ class Problem(Message, frozen=True):
         omitted_member_count: How many more of them there are than ``members`` has room for.
         expected_effects: For an outage, a sentence for each kind of application: what is expected, not observed.
         application: The name of the application that has the problem, such as ``Kafka at /kafka``.
+        registry: The path of the Dubbo registry, if the subject is one of its applications, such as ``/dubbo/cart``.
         deleted_path: The subtree to restore, if an application's znodes are gone.
         link: Only for a change or a failover: the page that shows it, as a path to append to the cluster's URL.
     """
@@ -138,10 +141,16 @@ class Problem(Message, frozen=True):
     omitted_member_count: int = 0
     expected_effects: tuple[str, ...] = ()
     application: str = ""
+    registry: Path = ""
     deleted_path: Path = ""
     link: str = ""
     silence: Silence | None = None
     """Present while the problem is silenced."""
+
+    @property
+    def group_path(self) -> str:
+        """The subject, or for a Dubbo application, the registry that it is found in."""
+        return self.registry or self.subject
 
     @property
     def is_occurrence(self) -> bool:
@@ -309,7 +318,7 @@ class CreateSilence(Request, frozen=True):
     check: Annotated[str, Meta(max_length=60)] = ""
     """The ID of a check, or the name of a rule."""
     subject: Annotated[str, Meta(max_length=500)] = ""
-    """A server ID, a session ID or a path."""
+    """A server ID, a session ID, a path, ``ensemble``, ``zooscope``, or a name that a page shows, like ``server 2``."""
     starts_at: UnixMs | None = None
     """When the silence starts (Unix ms). Defaults to now."""
     expires_at: UnixMs | None = None

@@ -37,6 +37,12 @@ SESSIONS_FIRST_PAGE = "sessions?offset=0&limit=50"
 MAX_ENDED_SESSIONS_PER_PAGE = 1_000
 
 
+LEARNER_ADVICE = (
+    "To enable it, set `learner` in the cluster's configuration, which is `state/clusters/zooscope.toml` for a cluster "
+    "that was added in the browser. See `zooscope docs clusters`."
+)
+
+
 class GroupRole(Message, frozen=True):
     """A session's role in a group, such as an election or a lock.
 

@@ -120,8 +120,10 @@ class _Filter:
             value["related"] = [
                 problem for problem in value.get("related", ()) if not self._overlaps(find_problem_subtree(problem))
             ]
-        elif collection in ("groups", "missing_znodes", "known_applications", "services", "providers"):
+        elif collection in ("groups", "missing_znodes", "known_applications"):
             subtree = get_application_root(key)
+        elif collection in ("absences", "watched-paths", "watched-leaders"):
+            subtree = get_application_root(key.partition(":")[2])
         elif collection == "ended-sessions":
             subtree = "/" if value.get("name") else value.get("application", "")
         elif collection == "silences":
@@ -148,7 +150,14 @@ class _Filter:
         kind = "application" if check == "application" else "znode" if subject.startswith("/") else ""
         if not self._overlaps(find_problem_subtree(notification | {"check": check, "subject_kind": kind})):
             return notification
-        return notification | {"subject": "", "message": message, "evidence": "", "remedy": "", "url": ""}
+        return notification | {
+            "subject": "",
+            "registry": "",
+            "message": message,
+            "evidence": "",
+            "remedy": "",
+            "url": "",
+        }
 
     def _overlaps(self, subtree: str) -> bool:
         """Return whether ``subtree`` is a path at, under or above an added one."""

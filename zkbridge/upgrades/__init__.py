@@ -10,7 +10,7 @@ released step produces. CONTRIBUTING.md explains how to add one.
     home, directories    The layout of a home, and the names and owners of its clusters' directories.
 """
 
-from zkbridge.upgrades import changes_2, changes_3, changes_4, state_1, state_2, state_3, state_5, state_6
+from zkbridge.upgrades import changes_2, changes_3, changes_4, state_1, state_2, state_3, state_5, state_6, state_7
 
 
 def _keep_data(connection: object) -> None:
@@ -18,7 +18,15 @@ def _keep_data(connection: object) -> None:
 
 
 CHANGES_STEPS = (_keep_data, changes_2.migrate, changes_3.migrate, changes_4.migrate)
-STATE_STEPS = (state_1.migrate, state_2.migrate, state_3.migrate, _keep_data, state_5.migrate, state_6.migrate)
+STATE_STEPS = (
+    state_1.migrate,
+    state_2.migrate,
+    state_3.migrate,
+    _keep_data,
+    state_5.migrate,
+    state_6.migrate,
+    state_7.migrate,
+)
 VALUES_STEPS = (_keep_data,)
 
 # The tables of the files from before format numbers. A file without a number that has other tables is refused.

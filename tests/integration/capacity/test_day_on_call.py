@@ -10,12 +10,16 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Any
 
+import pytest
+
 from tests.unit.zkbridge.features.applications.cases import to_json
 from tests.unit.zkbridge.features.health.simulated_registry import HOUR_MS, MINUTE_MS, SimulatedRegistry
 from zkbridge.features.notifications.messages import Notification, format_for_webhook
 from zkbridge.features.notifications.notifier import NotificationConfig
 from zkbridge.model.observations import SessionStatus
 from zkbridge.protocol.alerts import Route
+from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.problems import CreateSilence, Silence
 
 INTERFACES = [f"org.shop.Service{number:02}" for number in range(30)]
 BURST = [f"node-{number:03}" for number in range(500)]
@@ -46,6 +50,7 @@ class Pager:
 class Day:
     def __init__(self) -> None:
         self.chat, self.pager = Pager("chat"), Pager("pager")
+        self.receivers = [self.chat, self.pager]
         routes = (Route(("chat",)), Route(("pager",), "critical"))
         self.config = NotificationConfig("prod", routes=routes, receivers=(self.chat, self.pager))
         self.registry = SimulatedRegistry(notifications=self.config)
@@ -58,7 +63,7 @@ class Day:
             registry.run(1, step_ms)
             if registry.now % MINUTE_MS < step_ms:
                 registry.remove_containers()
-            for receiver in (self.chat, self.pager):
+            for receiver in self.receivers:
                 receiver.now = registry.now
                 outbox = registry.features.notifications.notifier.outboxes[receiver.name]
                 while outbox.delivery.queued:
@@ -101,6 +106,24 @@ class Day:
         if self.brokers and "/kafka/controller" not in self.registry.tree:
             number = min(self.brokers)
             self.registry.put("/kafka/controller", to_json(brokerid=number), self.brokers[number])
+
+    def start_applications(self, count: int, mode: str = "all") -> list[tuple[int, int]]:
+        """Start Dubbo applications, each with a consumer. Return the sessions of the providers and the consumers."""
+        return [
+            (self.start_application(number, mode), self.registry.start_consumer([f"org.App{number}"]))
+            for number in range(count)
+        ]
+
+    def start_application(self, number: int, mode: str = "all") -> int:
+        return self.registry.start_provider(f"app-{number}", [f"org.App{number}"], mode)
+
+    def end_sessions(self, *sessions: int) -> None:
+        for session in sessions:
+            self.registry.end_session(session)
+
+    def silence(self, subject: str) -> Silence:
+        silence = CreateSilence("Maintenance", subject=subject).to_silence([], "ann", self.registry.now)
+        return self.registry.features.health.silence(silence, self.registry.now)
 
     async def expect_page(self) -> dict[str, Any]:
         """Return the only page of an outage that has just begun, which must arrive within a minute."""
@@ -253,7 +276,7 @@ async def test_only_real_outages_page_and_nothing_is_resolved_while_it_is_down()
         registry.start_provider("shop", INTERFACES)
         await day.wait(3 * MINUTE_MS, 10_000)
     endings = {end["subject"]: end["message"].split()[0] for end in day.chat.select("end")}
-    assert endings == {"/kafka": "Now", "/services/payments": "Resolved", "/dubbo": "Resolved"}
+    assert endings == {"/kafka": "Now", "/services/payments": "Resolved", "/dubbo/shop": "Resolved"}
     assert not day.pager.open
 
     with day.event("A day has passed for everything that was left", ends=7):
@@ -280,3 +303,145 @@ async def test_alert_does_not_end_while_zooscope_cannot_see_a_relapse() -> None:
         await day.wait(100_000)
         registry.inputs.session.send(SessionStatus("live", registry.now, 1), registry.now)
         await day.wait(2 * MINUTE_MS)
+
+
+@pytest.mark.parametrize("subject", ["app-0", "APP-0", "/services/app-0", "/dubbo/app-0", "/dubbo", "Dubbo"])
+@pytest.mark.parametrize("mode", ["all", "interface"])
+async def test_silence_covers_one_dubbo_application_by_any_of_its_names(subject: str, mode: str) -> None:
+    day = Day()
+    (first, _), (second, _) = day.start_applications(2, mode)
+    await day.idle(2 * HOUR_MS)
+    day.silence(subject)
+    assert day.registry.health.silences[0].coverage == "It matches no active problem."
+    with day.event("Maintenance"):
+        day.end_sessions(first)
+        await day.wait(2 * MINUTE_MS)
+    has_service = mode == "all" and "app" in subject.lower()
+    assert day.registry.health.silences[0].coverage.startswith(f"It matches {1 + has_service} active problem")
+    with day.event("Another application fails", critical="app" in subject.lower()):
+        day.end_sessions(second)
+        await day.wait(2 * MINUTE_MS)
+
+
+async def test_silence_accepts_a_server_as_the_pages_name_it_and_refuses_unknown_text() -> None:
+    day = Day()
+    await day.wait(MINUTE_MS)
+    names = ["server 2", " Server  2 (zk2:2181)", "Session 0x00AB", "Ensemble", "/later", "7"]
+    assert [day.silence(name).subject for name in names] == ["2", "2", "0xab", "ensemble", "/later", "7"]
+    assert sum("knows no server" in silence.coverage for silence in day.registry.health.silences) == 1
+    with pytest.raises(CommandError, match="Unknown subject 'sever 2'"):
+        day.silence("sever 2")
+    day.registry.stop("2")
+    await day.wait(MINUTE_MS)
+    assert [problem.subject for problem in day.registry.health.problems if problem.silence] == ["2"]
+
+
+@pytest.mark.parametrize("step_ms", [0, 1_000])
+@pytest.mark.parametrize("survivors", [0, 1])
+@pytest.mark.parametrize("mode", ["all", "instance", "interface"])
+async def test_mass_failure_is_one_page_and_hides_no_later_failure(mode: str, survivors: int, step_ms: int) -> None:
+    day = Day()
+    sessions = day.start_applications(30 + survivors, mode)
+    await day.idle(2 * HOUR_MS)
+    with day.event("30 applications expire, half of them with their consumers", critical=1):
+        for number, (provider, consumer) in enumerate(sessions[:30]):
+            day.end_sessions(provider, *[consumer] * (number % 2))
+            await day.wait(step_ms, 1_000)
+        await day.wait(3 * MINUTE_MS)
+    assert "app-" not in str(day.chat.messages)
+    with day.event("Zooscope restarts, and an application fails while the alert is open", critical=1):
+        day.registry = SimulatedRegistry(day.registry.save(), day.config)
+        provider = sessions[30][0] if survivors else day.start_application(0, mode)
+        await day.wait(3 * MINUTE_MS)
+        day.end_sessions(provider)
+        await day.wait(MINUTE_MS)
+    assert day.chat.select("page")[0]["subject"] == f"/dubbo/app-{30 * survivors}"
+    with day.event("Most return"):
+        for number in range(1, 28):
+            day.start_application(number, mode)
+        await day.wait(100_000)
+    with day.event("Those that are still down page", critical=2 + survivors, ends=1):
+        await day.wait(40_000)
+    assert day.chat.select("end")[0]["message"].startswith("No longer observed")
+
+
+async def test_mass_failure_that_ends_completely_is_resolved() -> None:
+    day = Day()
+    sessions = day.start_applications(6)
+    await day.idle(2 * HOUR_MS)
+    with day.event("All sessions expire while Zooscope is disconnected", critical=1, ends=1):
+        day.end_sessions(*(consumer for _, consumer in sessions[1:]))
+        await day.wait(40_000)
+        day.registry.inputs.session.send(SessionStatus("connecting", day.registry.now, 1), day.registry.now)
+        day.end_sessions(*(provider for provider, _ in sessions[1:]))
+        await day.wait(5 * MINUTE_MS)
+        day.registry.inputs.session.send(SessionStatus("live", day.registry.now, 1), day.registry.now)
+        await day.wait(MINUTE_MS)
+        day.chat.messages[:] = [item for item in day.chat.messages if item["alert"] == "application"]
+        for number in range(1, 6):
+            day.start_application(number)
+        await day.wait(3 * MINUTE_MS)
+    assert day.chat.select("end")[0]["message"].startswith("Resolved")
+
+
+async def test_failure_after_a_dismissed_mass_failure_pages() -> None:
+    day = Day()
+    sessions = day.start_applications(6)
+    await day.idle(2 * HOUR_MS)
+    with day.event("Five of six fail, and that is dismissed", critical=1, ends=1):
+        day.end_sessions(*(provider for provider, _ in sessions[1:]))
+        await day.wait(24_000)
+        assert day.registry.dismiss(day.registry.health.problems[0])
+        await day.wait(8_000)
+    with day.event("The last one fails within the same minute", critical=1):
+        day.end_sessions(sessions[0][0])
+        await day.idle(HOUR_MS)
+    assert day.chat.select("page")[0]["subject"] == "/dubbo/app-0"
+
+
+async def test_brief_loss_of_all_sessions_pages_only_for_the_application_that_stays_down() -> None:
+    day = Day()
+    sessions = day.start_applications(10)
+    await day.idle(2 * HOUR_MS)
+    with day.event("Nine of ten reconnect", critical=1):
+        day.end_sessions(*(provider for provider, _ in sessions))
+        await day.wait(8_000)
+        for number in range(1, 10):
+            day.start_application(number)
+        await day.idle(HOUR_MS)
+    assert day.chat.select("page")[0]["subject"] == "/dubbo/app-0"
+
+
+@pytest.mark.parametrize("stopped", [3, 5])
+@pytest.mark.parametrize(
+    ("pause_ms", "is_silenced", "pages"), [(64_000, False, 0), (20_000, True, 0), (20_000, False, 1)]
+)
+async def test_orderly_shutdown_pages_only_if_it_looks_like_a_crash(
+    stopped: int, pause_ms: int, is_silenced: bool, pages: int
+) -> None:
+    """Three of five applications are retired, or a whole test environment is shut down."""
+    day = Day()
+    sessions = day.start_applications(5)[:stopped]
+    await day.idle(10 * MINUTE_MS)
+    for number in range(stopped * is_silenced):
+        day.silence(f"app-{number}")
+    with day.event("The consumers stop, and then the providers", critical=pages):
+        day.end_sessions(*(consumer for _, consumer in sessions))
+        await day.wait(pause_ms)
+        day.end_sessions(*(provider for provider, _ in sessions))
+        await day.idle(HOUR_MS)
+
+
+async def test_group_stops_naming_an_application_that_has_recovered() -> None:
+    day = Day()
+    sessions = day.start_applications(14)
+    await day.idle(10 * MINUTE_MS)
+    with day.event("Six of 14 fail", critical=4):
+        day.end_sessions(*(provider for provider, _ in sessions[:6]))
+        await day.wait(MINUTE_MS)
+    subject = day.chat.messages[-1]["subject"]
+    with day.event("The one that the group describes recovers"):
+        day.start_application(int(subject[-1]))
+        await day.wait(3 * MINUTE_MS)
+    (update,) = day.chat.messages
+    assert (update["omitted"], subject[-5:] in update["message"]) == (1, False)

@@ -8,6 +8,7 @@ A declaration describes the znodes of one application, such as Kafka, and how to
 - `matches` finds the paths at which a declaration may apply, and `group_reader` calls it there. `tallies` runs its
   counters, and `failures` logs its errors. `group_builder` and `members` turn its result into a group.
 - `brief_locks` keeps locks that are held only briefly from being evaluated.
+- `ledger` remembers what was in the tree, so that its absence can be a problem.
 - `names` derives display names for clients.
 - `dependencies` tracks the znodes that each evaluation read, so that it is repeated only when they change.
 - `decoding` and `budget` limit the memory and CPU time of an evaluation.

@@ -98,10 +98,10 @@ class ReadContext:
         self.required: dict[str, bool | None] = {}
         self.required_since: dict[str, Ms] = {}
         self.required_ephemerals: set[str] = set()
-        # The required znodes whose absence is no fault of its own. See `ZnodeView.has_lost_members`.
-        self.containers: set[str] = set()
-        # For ``read`` only: the containers that have been missing for `ABSENCE_RETENTION_MS`.
-        self.long_missing: set[str] = set()
+        # Whether the container of each role exists, or None if that is unknown. See `ZnodeView.has_lost_members`.
+        self.containers: dict[str, bool | None] = {}
+        # For ``read`` only: the containers whose removal counts, according to the ledger of absences.
+        self.expected_containers: Collection[str] = ()
         # For ``read`` only: the required znodes that earlier calls have seen.
         self.seen: Collection[str] = ()
 
@@ -242,10 +242,9 @@ class ZnodeView:
 
         A role that was retired leaves the same znodes, so a removal counts only until it is dismissed, or for a day.
         """
-        self._context.containers.add(self.path)
-        return self.require(is_ephemeral=True) and (
-            self.is_empty or (self.is_absent and self.path not in self._context.long_missing)
-        )
+        is_absent = self.is_absent
+        self._context.containers[self.path] = bool(self) or (False if is_absent else None)
+        return self.is_empty or (is_absent and self.path in self._context.expected_containers)
 
     @property
     def child_count(self) -> int | None:

@@ -29,6 +29,7 @@ from zkbridge.features.applications.failures import FailureLog
 from zkbridge.features.applications.group_builder import GroupBuilder, mark_deferred
 from zkbridge.features.applications.group_reader import GroupReader
 from zkbridge.features.applications.known import WHOLE_TREE, KnownApplications
+from zkbridge.features.applications.ledger import ROLE, Ledger
 from zkbridge.features.applications.matches import MatchIndex
 from zkbridge.features.applications.members import HostNames
 from zkbridge.features.applications.registry import DECLARATIONS
@@ -118,6 +119,7 @@ class ApplicationDetector:
 
         self.required_znodes = RequiredZnodes()
         self.known = KnownApplications()
+        self.ledger = Ledger()
         failures = failures or FailureLog()
         self._budget = CpuBudget(cpu_clock or (lambda: 0.0))
         self._host_names = HostNames()
@@ -141,6 +143,7 @@ class ApplicationDetector:
             host_names=self._host_names,
             required_znodes=self.required_znodes,
             known=self.known,
+            ledger=self.ledger,
         )
         self._reader = GroupReader(
             tree,
@@ -186,7 +189,7 @@ class ApplicationDetector:
     def on_clock_step(self, step_ms: float) -> None:
         self._builder.on_clock_step(step_ms)
         self.required_znodes.on_clock_step(step_ms)
-        self.known.on_clock_step(step_ms)
+        self.ledger.on_clock_step(step_ms)
         self._dirty.update(self._groups)  # The ages of their znodes have changed.
 
     def on_full_data(self, path: str, mzxid: int, data: bytes) -> None:
@@ -399,9 +402,9 @@ class ApplicationDetector:
         if path in self._groups:
             self._dirty.add(path)  # What is still readable becomes known again.
 
-    def forget_removed_containers(self, path: str) -> None:
+    def dismiss_removed_containers(self, path: str, now: Ms) -> None:
         """Accept that the roles of an application whose containers ZooKeeper has removed have no members."""
-        self.required_znodes.forget_removed_containers(path)
+        self.ledger.dismiss(ROLE, path, self.ledger.get(ROLE, path), now)
         self._evaluated_at.pop(path, None)
         self._dirty.add(path)
 

@@ -148,6 +148,13 @@ def _get_parameter(url: str, key: str) -> str:
     return unquote(value[:_MAX_PART_CHARS].partition("%26")[0])
 
 
+def _is_enabled(url: str) -> bool:
+    """Return whether consumers use a provider. As in Dubbo's RegistryDirectory, ``disabled`` overrides ``enabled``."""
+    if disabled := _get_parameter(url, "disabled"):
+        return disabled.lower() != "true"
+    return _get_parameter(url, "enabled").lower() in ("", "true")
+
+
 def _list_instances(root: ZnodeView, application: str) -> list[str] | None:
     """Return the 'host:port' of each instance of an application, or None if they are hidden or unreadable."""
     # A registry with its own `group` has the applications next to its interfaces.
@@ -238,7 +245,7 @@ def _read_interface(root: ZnodeView, znode: ZnodeView) -> Iterator[_Service | _I
         if instances and (address := _get_address(url)) in instances:
             del instances[address]
             with_url.append(address)
-        if _get_parameter(url, "enabled") != "false":
+        if _is_enabled(url):
             version, group = _get_parameter(url, "version"), _get_parameter(url, "group")
             registered.add((version, group))
             providers.add(version, group, url, directory[url].owner)
@@ -317,7 +324,9 @@ def _summarize(services: list[_Service], urls: Iterable[ZnodeView], *, has_seen_
     unknown: set[str] = set()
     once_provided = set()
     consumed: set[str] = set()
-    applications = {_get_parameter(url.name, "application") for url in urls if "/providers/" in url.path}
+    applications = {
+        _get_parameter(url.name, "application") for url in urls if "/providers/" in url.path and _is_enabled(url.name)
+    }
     for service in services:
         key, any_key = service.key, _format_key(service.interface, _ANY, _ANY)
         if service.consumer_count:

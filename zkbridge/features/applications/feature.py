@@ -128,8 +128,8 @@ class ApplicationsFeature:
         self._detect_groups(now_ms)
         self.tree_reloaded.send()
 
-    def forget_removed_containers(self, path: str, now_ms: Ms) -> None:
-        self.detector.forget_removed_containers(path)
+    def dismiss_removed_containers(self, path: str, now_ms: Ms) -> None:
+        self.detector.dismiss_removed_containers(path, now_ms)
         self._detect_groups(now_ms)
 
     def _detect_groups(self, now_ms: Ms) -> None:

@@ -23,6 +23,7 @@ from zkbridge.features.applications.declarations import (
 )
 from zkbridge.features.applications.dependencies import DependencyTracker
 from zkbridge.features.applications.known import KnownApplications
+from zkbridge.features.applications.ledger import APPLICATION, ROLE, Demand, Ledger
 from zkbridge.features.applications.matches import MatchIndex
 from zkbridge.features.applications.members import MAX_MEMBERS, HostNames, make_member
 from zkbridge.features.applications.registry import RECIPES, SERVICES
@@ -100,6 +101,7 @@ class GroupBuilder:
         host_names: HostNames,
         required_znodes: RequiredZnodes,
         known: KnownApplications,
+        ledger: Ledger,
     ) -> None:
         self._tree = tree
         self._hidden = hidden
@@ -109,6 +111,7 @@ class GroupBuilder:
         self._host_names = host_names
         self._required_znodes = required_znodes
         self._known = known
+        self._ledger = ledger
         # When each group has to be evaluated again, because a condition will then have lasted too long.
         self._due_at: dict[str, Ms] = {}
         # Since when each group has been choosing a leader.
@@ -157,7 +160,11 @@ class GroupBuilder:
         context = self.create_context(path)
         context.now_ms = now
         context.seen = self._required_znodes.get_seen(path)
-        context.long_missing = {znode for znode, at in self._required_znodes.get_deadlines(path).items() if at <= now}
+        context.expected_containers = {
+            container
+            for container, entry in self._ledger.get(ROLE, path).items()
+            if entry.is_present or (entry.is_problem and entry.closes_at_ms > now)
+        }
         return context
 
     def forget(self, path: str) -> None:
@@ -167,6 +174,7 @@ class GroupBuilder:
         self._listed_keys.pop(path, None)
         self.unlisted_keys.pop(path, None)
         self._required_znodes.forget(path)
+        self._ledger.forget(ROLE, path)
 
     def forget_faults(self) -> None:
         """Start over after the tree was reread, because a fault may have ended and begun again in between."""
@@ -250,8 +258,12 @@ class GroupBuilder:
         self, path: str, declaration: Declaration, status: ApplicationStatus, roster: _Roster, now: Ms
     ) -> None:
         """Store the parts of the status that the history and the health checks need, and that a `Group` lacks."""
-        must_exist = declaration.must_exist and not status.may_vanish
-        self._known.expect(path, declaration.title, now, must_exist=must_exist, has_members=bool(roster.members))
+        if not roster.members:
+            self._ledger.note_absence(APPLICATION, path, "", Demand.NONE, now)
+        elif declaration.must_exist and not status.may_vanish:
+            self._ledger.note_presence(APPLICATION, path, "", now, label=declaration.title)
+        else:
+            self._ledger.forget(APPLICATION, path)
         if status.shard_leaders and roster.has_all_members:
             self._shard_leaders[path] = status.shard_leaders
         if status.interfaces is None:
@@ -275,7 +287,7 @@ class GroupBuilder:
         self._required_znodes.record(path, "", context, now, is_complete=not group.incomplete)
         if roster.members:
             if path not in self._tallies.unfinished:
-                conditions += self._required_znodes.check(path, context.containers)
+                conditions += self._required_znodes.check(path)
             context.suspects |= self._required_znodes.list_recently_missed(path, now)
         deadlines = self._deadlines.setdefault(path, Deadlines())
         if roster.is_contested:
@@ -347,7 +359,13 @@ class GroupBuilder:
     ) -> None:
         """Store what the next evaluation needs, and when it is due."""
         due_times = [problem.after_ms for problem in upcoming]
-        due_times += [at for at in self._required_znodes.get_deadlines(path).values() if at > context.now_ms]
+        for container, exists in context.containers.items():
+            if exists:
+                self._ledger.note_presence(ROLE, path, container, context.now_ms)
+            elif exists is not None:
+                entry = self._ledger.note_absence(ROLE, path, container, Demand.MISSED, context.now_ms)
+                if entry is not None and entry.is_problem and entry.closes_at_ms > context.now_ms:
+                    due_times.append(entry.closes_at_ms)
         if (due_at := min([context.expires_at_ms, *due_times])) < math.inf:
             self._due_at[path] = due_at
         if is_waiting_for_data:

@@ -1,19 +1,20 @@
 """Follow the leader and the members of each group over time, and report their changes as events.
 
-A group's history holds its members as they were last seen, the members that are missing, and its leader terms. Each new
-state of the group is compared with that history. A change that is found after a disconnection or a restart is thus
-handled like any other, and only has a longer interval.
+A group's history holds its members as they were last seen, and its leader terms. Each new state of the group is
+compared with that history. A change that is found after a disconnection or a restart is thus handled like any other,
+and only has a longer interval. The members that are missing are in the ledger of absences.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Container, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 
 import msgspec
 from msgspec.structs import replace
 
 from zkbridge.features.applications.detector import ApplicationDetector
+from zkbridge.features.applications.ledger import MEMBER, ROLE, Entry, State
 from zkbridge.features.applications.members import MAX_MEMBERS
 from zkbridge.features.applications.names import ClientNames
 from zkbridge.features.applications.zooscope import ZOOSCOPE
@@ -38,7 +39,6 @@ from zkbridge.runtime.signals import Phase, Signal
 from zkbridge.storage.config import DAY_MS
 from zkbridge.storage.records import Collection, Record, RecordStore
 
-MISSING_RETENTION_MS = DAY_MS
 TERM_RETENTION_MS = 30 * DAY_MS
 MAX_TERMS_PER_GROUP = 50
 MAX_SAVED_GROUPS = 2_000
@@ -64,16 +64,9 @@ _MAX_LISTED_NAMES = 3
 _MISSING_REMEDY = "Restart the missing members, and read their logs."
 
 
-class _Absence(msgspec.Struct, frozen=True):
-    member: MissingMember
-    noticed_at: Ms
-
-
 class _History(msgspec.Struct, frozen=True):
     # By session, or by path for a persistent znode. None if the group has too many members to list them all.
     members: dict[str, Member] | None = None
-    # By `stable_name`.
-    missing: dict[str, _Absence] = {}
     # Oldest first.
     terms: list[Leadership] = []
     is_lock: bool = False
@@ -107,6 +100,7 @@ class GroupHistory:
         self.changed: Signal[[]] = Signal()
         self._context = context
         self._detector = detector
+        self._ledger = detector.ledger
         self._names = names
         self._histories: dict[Path, _History] = {}
         # By group, the last leader of each shard, or '' if it has had none. These are not saved.
@@ -136,6 +130,7 @@ class GroupHistory:
     def persist(self, records: RecordStore) -> None:
         self._detector.required_znodes.persist(records)
         self._detector.known.persist(records)
+        self._ledger.persist(records)
         records.register(Collection("groups", _History, self._list_records, self._restore, lambda: self.changed.count))
         records.expired.connect(self._expire_terms)
 
@@ -177,13 +172,13 @@ class GroupHistory:
 
     def _add_missing_members(self, group: Group, now_ms: Ms) -> Group:
         """Add the members that left and have not returned to those that the application itself lists as missing."""
-        absences = self._histories[group.path].missing if group.path in self._histories else {}
+        absences = self._ledger.get(MEMBER, group.path)
         if group.analysis_failed or group.path in self._unreadable_since or not (absences or group.missing_members):
             return group
         missing = {stable_name(member.name): member for member in group.missing_members}
-        for name, absence in absences.items():
-            if absence.noticed_at > now_ms - MISSING_RETENTION_MS:
-                missing[name] = absence.member
+        for name, entry in absences.items():
+            if entry.is_problem and entry.closes_at_ms > now_ms:
+                missing[name] = MissingMember(entry.label, entry.left_at_ms or None)
         if not missing:
             return group
         if len(missing) <= _MAX_LISTED_NAMES:
@@ -192,21 +187,10 @@ class GroupHistory:
         else:
             names = format_count(len(missing), "member")
         message = f"{names} {'is' if len(missing) == 1 else 'are'} missing."
-        if absences:
+        if absences and group.path in self._histories:
             message += _describe_missing_leader(self._histories[group.path], missing)
         group = replace(group, missing_members=list(missing.values()))
         return _add_problem(group, ApplicationProblem(message, _MISSING_REMEDY))
-
-    def get_departed(self, path: Path) -> Container[str]:
-        """Return the stable names of the members that have left a group, even those that no longer count as missing."""
-        return self._histories[path].missing.keys() if path in self._histories else ()
-
-    def forget_departed(self, is_selected: Callable[[Path], bool]) -> None:
-        """Stop expecting the members that have left the selected groups."""
-        for path, history in self._histories.items():
-            if history.missing and is_selected(path):
-                self._histories[path] = replace(history, missing={})
-                self.changed.send()
 
     def update(self, path: Path, group: Group | None, now_ms: Ms) -> None:
         """Compare a group's new state with its history. ``group`` is None if the group no longer exists."""
@@ -236,7 +220,8 @@ class GroupHistory:
         for member in joined:
             self._report("member-joined", group, interval, member.display_name, member.session)
         terms = _fill_in_timelines(self._update_terms(group, new, interval))
-        new = replace(new, members=members, missing=self._update_missing(group, old, left, interval), terms=terms)
+        new = replace(new, members=members, terms=terms)
+        self._update_missing(group, left, interval)
         if self._is_unstable(group, terms, now_ms):
             self._unstable.add(path)
         if group.kind == "lock" and _has_long_term(terms[-2:], now_ms):
@@ -245,6 +230,7 @@ class GroupHistory:
         if not group.kind:
             del self._histories[path]
             self._shard_leaders.pop(path, None)
+            self._ledger.forget(ROLE, path)
         elif self._histories.get(path) == new:
             return
         else:
@@ -365,20 +351,18 @@ class GroupHistory:
                 members.setdefault(key, Member(member.path, member.session, label=self._keep_label(member).label))
         return members
 
-    def _update_missing(
-        self, group: Group, old: _History, left: Sequence[Member], interval: _Interval
-    ) -> dict[str, _Absence]:
+    def _update_missing(self, group: Group, left: Sequence[Member], interval: _Interval) -> None:
         """Members are matched by name, because they return with a new session."""
-        if not group.stable_names or not (left or old.missing):
-            return {}
-        missing = dict(old.missing)
-        for member in left:
-            if member.label:
-                absent = MissingMember(member.label, interval.at if interval.is_observed else None)
-                missing[stable_name(member.label)] = _Absence(absent, interval.at)
-        for present in group.members:
-            missing.pop(stable_name(present.label), None)
-        return dict(list(missing.items())[-MAX_MEMBERS:])
+        if not group.stable_names:
+            self._ledger.forget(MEMBER, group.path)
+        elif left or self._ledger.get(MEMBER, group.path):
+            left_at_ms = interval.at if interval.is_observed else 0
+            missing = Entry(State.REPORTED, left_at_ms=left_at_ms, wanted_at_ms=interval.at)
+            changes = {
+                stable_name(member.label): replace(missing, label=member.label) for member in left if member.label
+            }
+            for name, entry in (changes | {stable_name(member.label): None for member in group.members}).items():
+                self._ledger.put(MEMBER, group.path, name, entry)
 
     # Terms
 

@@ -9,7 +9,6 @@ from itertools import islice
 import msgspec
 from msgspec.structs import replace
 
-from zkbridge.model.clock_steps import shift, shift_fields
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.topics import MAX_PATH_BYTES
 from zkbridge.storage.records import Collection, Record, RecordStore
@@ -27,25 +26,10 @@ class _Known(msgspec.Struct, frozen=True):
     readable: tuple[Path, ...] = ()
 
 
-class Expected(msgspec.Struct, frozen=True):
-    """An application that must not vanish, with when it lost its last member, and when it was found to be gone."""
-
-    layout: str
-    emptied_at_ms: Ms | None = None
-    vanished_at_ms: Ms | None = None
-
-
 class KnownApplications:
-    """Remember what is needed to notice that an application has become unreadable, or has vanished.
-
-    Attributes:
-        expected: The applications with `Declaration.must_exist` that have members, are down, or have vanished.
-        observed_at_ms: When ``expected`` was last compared with a current tree, possibly by an earlier run.
-    """
+    """Remember what is needed to notice that an application has become unreadable."""
 
     def __init__(self) -> None:
-        self.expected: dict[Path, Expected] = {}
-        self.observed_at_ms: Ms | None = None
         self._by_path: dict[Path, _Known] = {}
         self._version = 0
 
@@ -58,34 +42,6 @@ class KnownApplications:
             self._by_path = dict(saved) | self._by_path
 
         records.register(Collection("known_applications", _Known, list_records, restore, lambda: self._version))
-
-        def list_expected() -> dict[str, Record[Expected]]:
-            paths = (path for path in self.expected if len(path) <= MAX_PATH_BYTES)
-            return {path: Record(None, self.expected[path]) for path in islice(paths, MAX_SAVED_APPLICATIONS)}
-
-        def restore_expected(saved: Mapping[Path, Expected], stopped_at: Ms) -> None:
-            if self.observed_at_ms is None:  # If the database was unusable until now, this run knows better.
-                self.expected = dict(saved) | self.expected
-                self.observed_at_ms = stopped_at
-
-        records.register(
-            Collection("expected_applications", Expected, list_expected, restore_expected, lambda: dict(self.expected))
-        )
-
-    def expect(self, path: Path, layout: str, now_ms: Ms, *, must_exist: bool, has_members: bool) -> None:
-        """Follow an evaluation of the application at ``path``."""
-        expected = self.expected.get(path)
-        if must_exist and has_members:
-            self.expected[path] = Expected(layout)
-        elif has_members:
-            self.expected.pop(path, None)
-        elif expected is not None and expected.emptied_at_ms is None:
-            self.expected[path] = replace(expected, emptied_at_ms=now_ms)
-
-    def on_clock_step(self, step_ms: float) -> None:
-        self.observed_at_ms = shift(self.observed_at_ms, step_ms)
-        for path, expected in self.expected.items():
-            self.expected[path] = shift_fields(expected, step_ms, "emptied_at_ms", "vanished_at_ms")
 
     def remember(self, path: Path, layout: str, *, has_members: bool = False) -> None:
         known = _Known(layout, has_members or self.had_members(path), self.get_readable(path))

@@ -17,8 +17,6 @@ from zkbridge.storage.records import Collection, Record, RecordStore
 
 # Applications delete and recreate some of their znodes, for example during a failover.
 MAX_ABSENCE_MS = 30_000
-# How long something that has left stays a problem, unless it returns or the problem is dismissed.
-ABSENCE_RETENTION_MS = 24 * 3_600_000
 MISSING_ZNODE_KEY = "missing-znode"
 _MAX_NAMED_ZNODES = 2
 
@@ -33,8 +31,6 @@ class RequiredZnodes:
         self._missing: dict[Path, _Missing] = {}
         # The missing znodes that their owners would not create again.
         self._deleted: dict[Path, dict[Path, set[Path]]] = {}
-        # The required znodes that ZooKeeper removes once they are empty. See `ZnodeView.has_lost_members`.
-        self._containers: dict[Path, Set[Path]] = {}
         self._version = 0
 
     def persist(self, records: RecordStore) -> None:
@@ -55,18 +51,6 @@ class RequiredZnodes:
     def get_seen(self, application: Path, counted_path: Path = "") -> Set[Path]:
         return self._seen.get(application, {}).get(counted_path, frozenset())
 
-    def get_deadlines(self, application: Path) -> dict[Path, Ms]:
-        """Return when each removed container will have been gone for `ABSENCE_RETENTION_MS`."""
-        missing = self._missing.get(application, {}).get("", {})
-        containers = self._containers.get(application, ())
-        return {path: missing[path] + ABSENCE_RETENTION_MS for path in containers if path in missing}
-
-    def forget_removed_containers(self, application: Path) -> None:
-        for path in self.get_deadlines(application):
-            del self._missing[application][""][path]
-            self._seen[application][""].discard(path)
-            self._version += 1
-
     def record(
         self, application: Path, counted_path: Path, context: ReadContext, now_ms: Ms, *, is_complete: bool = True
     ) -> bool:
@@ -78,8 +62,6 @@ class RequiredZnodes:
         old_seen = self.get_seen(application, counted_path)
         if not (old_seen or context.required):
             return False
-        if context.containers:
-            self._containers[application] = context.containers
         required = dict.fromkeys(() if is_complete else old_seen) | context.required
         absent_since = {
             path: at for path, at in context.required_since.items() if required[path] is False and path not in old_seen
@@ -125,12 +107,10 @@ class RequiredZnodes:
     def forget(self, application: Path) -> None:
         self._seen.pop(application, None)
         self._deleted.pop(application, None)
-        self._containers.pop(application, None)
         self._version += bool(self._missing.pop(application, None))
 
-    def check(self, application: Path, containers: Set[Path]) -> Iterator[ApplicationProblem]:
+    def check(self, application: Path) -> Iterator[ApplicationProblem]:
         missing = {path: at for paths in self._missing.get(application, {}).values() for path, at in paths.items()}
-        missing = {path: at for path, at in missing.items() if path not in containers}
         if not missing:
             return
         names = [sanitize_name(path, 160) for path in sorted(missing)[:_MAX_NAMED_ZNODES]]

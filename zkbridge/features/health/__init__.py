@@ -6,12 +6,12 @@
   `server_reports`, `server_names`, `load_source` and the table in `releases`.
 - The tree: `tree_monitor` evaluates `tree_checks` with `tree_index`, `quotas`, `growth` and `oversized_sessions`.
 - The clients and Zooscope itself: `applications`, `credentials`, `session_churn` and `zooscope`. `applications` also
-  reports the `absences` that `services`, `providers` and `vanished` find.
+  reports the `absences` that `services`, `providers`, `mass_failures` and `vanished` find.
 - The users' rules: `rules`, `rule_kinds`, `rule_base` and `occurrences`.
 - The scans on request: `scan_commands` starts them, and `scans` holds the results of `acls`, `replica_scan` and
   `replicas`.
 
 `thresholds` and `trend` turn measurements into severities and forecasts. `tracker` follows each resulting problem from
 pending to resolved, and `holds` keeps it open while a recovery is unproven. `incidents` and `silences` are stored
-beside the problems, and `report` combines everything into what users see.
+beside the problems, `subjects` resolves the names in a silence, and `report` combines everything into what users see.
 """

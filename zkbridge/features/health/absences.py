@@ -1,7 +1,4 @@
-"""An absence is a problem that Zooscope sees only because it remembers what was there.
-
-A retirement and an outage leave the same znodes. So an absence can always be dismissed, and closes after a day.
-"""
+"""The wording of an entry of `zkbridge.features.applications.ledger` as a problem, and what its sources share."""
 
 from __future__ import annotations
 
@@ -14,8 +11,8 @@ from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.groups import ApplicationProblem
 from zkbridge.runtime.context import Context
 
-# After a longer time without a current tree, whatever is missing may have been retired.
-MAX_UNOBSERVED_MS = 3_600_000
+# The application's path and the `ApplicationProblem.key`, which together determine a problem's ID.
+ProblemKey = tuple[Path, str]
 
 
 class Absence(NamedTuple):
@@ -23,9 +20,10 @@ class Absence(NamedTuple):
 
     Attributes:
         finding: Its ``subjects`` become the problem's members.
-        forget: Called when the problem is dismissed.
+        dismiss: Called with the current time when the problem is dismissed.
+        subject: Set only if the subject is one of a Dubbo registry's applications.
         is_unchecked: Whether Zooscope cannot see now if it is still missing.
-        effects: The paths of the services whose absence this one explains.
+        effects: The absences that this one explains.
         vanished: The application's declaration, if all of its znodes are missing.
     """
 
@@ -34,11 +32,12 @@ class Absence(NamedTuple):
     finding: ApplicationProblem
     evidence: str
     impact: str
-    forget: Callable[[], object]
+    dismiss: Callable[[Ms], object]
     closes_at: Ms | None = None
+    subject: Path = ""
     subject_name: str = ""
     is_unchecked: bool = False
-    effects: tuple[Path, ...] = ()
+    effects: tuple[ProblemKey, ...] = ()
     vanished: Declaration | None = None
 
 

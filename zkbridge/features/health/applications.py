@@ -5,7 +5,7 @@ from __future__ import annotations
 import heapq
 import posixpath
 from collections import Counter
-from collections.abc import Collection, Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Sequence
 
 from msgspec.structs import replace
 
@@ -15,14 +15,15 @@ from zkbridge.features.applications.detector import ApplicationDetector
 from zkbridge.features.applications.feature import ApplicationsFeature
 from zkbridge.features.applications.group_builder import replace_problems
 from zkbridge.features.applications.history import stable_name
+from zkbridge.features.applications.ledger import GRACE_MS, MEMBER, ROLE
 from zkbridge.features.applications.registry import RECIPES
 from zkbridge.features.applications.required_znodes import MISSING_ZNODE_KEY
 from zkbridge.features.applications.zooscope import ZOOSCOPE
-from zkbridge.features.health.absences import MAX_UNOBSERVED_MS, Absence
+from zkbridge.features.health.absences import Absence
 from zkbridge.features.health.check import MAX_PROBLEM_MEMBERS, MAX_TEXT_CHARS, Check, CheckResult, format_path
 from zkbridge.features.health.check import ZOOSCOPE as ZOOSCOPE_SUBJECT
-from zkbridge.features.health.providers import ProviderMemory
-from zkbridge.features.health.services import ServiceMemory
+from zkbridge.features.health.providers import Outages, find_outages, get_outage_key, get_subject
+from zkbridge.features.health.services import find_empty_services
 from zkbridge.features.health.tracker import ProblemTracker
 from zkbridge.features.health.tree_monitor import (
     DENIED_ROOT_REASON,
@@ -39,7 +40,6 @@ from zkbridge.protocol.groups import ApplicationProblem, Group, format_applicati
 from zkbridge.protocol.problems import Problem, Severity
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.signals import Signal
-from zkbridge.storage.records import RecordStore
 
 APPLICATION = Check(
     "application",
@@ -47,8 +47,7 @@ APPLICATION = Check(
     "application",
     impact="The application has less redundancy or capacity than usual. Another failure may make it unavailable.",
     remedy="",  # Each finding has its own.
-    # Long enough for an election or a quick restart.
-    pending_ms=15_000,
+    pending_ms=GRACE_MS,
     recovery_ms=10_000,
     detects_flapping=True,
     settle_ms=4_000,
@@ -89,30 +88,26 @@ class ApplicationMonitor:
         absences_changed: Sent when `add_absences` would give another result.
     """
 
-    def __init__(self, context: Context, applications: ApplicationsFeature, tracker: ProblemTracker) -> None:
+    def __init__(
+        self,
+        context: Context,
+        applications: ApplicationsFeature,
+        tracker: ProblemTracker,
+        is_silenced: Callable[[Problem, Ms], bool],
+    ) -> None:
         self.absences_changed: Signal[[]] = Signal()
         self._context = context
         self._applications = applications
         # By path, the latest problems of each application, with the group that they were built from.
         self._built: dict[Path, tuple[Group, list[Problem]]] = {}
         self._tracker = tracker
-        self._services = ServiceMemory(context, applications.detector)
-        self._providers = ProviderMemory(
-            applications.detector, lambda path, key: bool(key and tracker.get_active(_get_problem_id(path, key)))
-        )
+        self._ledger = applications.detector.ledger
+        self._is_silenced = is_silenced
         # By problem ID, the absences of the last evaluation, and the IDs that the problem only counts or explains.
         self._absences: dict[str, Absence] = {}
         self._parts: dict[str, list[str]] = {}
         # By path, the findings of those absences.
         self._findings: dict[Path, list[ApplicationProblem]] = {}
-
-    def persist(self, records: RecordStore) -> None:
-        self._services.persist(records)
-        self._providers.persist(records)
-
-    def on_clock_step(self, step_ms: float) -> None:
-        self._services.on_clock_step(step_ms)
-        self._providers.on_clock_step(step_ms)
 
     def add_absences(self, group: Group) -> Group:
         """Return the group with the problems that only Zooscope's memory shows."""
@@ -129,6 +124,7 @@ class ApplicationMonitor:
         reason = explain_unusable_tree(self._context)
         if reason not in ("", NO_ROOT_REASON):
             self._built.clear()
+            self._ledger.pause()
             yield CheckResult(APPLICATION, skip_reason=reason)
             return
         groups = {
@@ -168,20 +164,20 @@ class ApplicationMonitor:
             return root not in tree or not any(prefixes.covers(root, unreadable) for unreadable in tree.unreadable)
 
         def is_unchecked(problem: Problem) -> bool:
-            key = problem.id.removeprefix(APPLICATION.get_problem_id(problem.subject)).removeprefix(":")
+            key = problem.id.removeprefix(APPLICATION.get_problem_id(problem.group_path)).removeprefix(":")
             may_have_problem = self._applications.detector.may_have_problem
             return problem.id in self._absences or any(
-                may_have_problem(problem.subject, name) for name in (key, *problem.members)
+                may_have_problem(problem.group_path, name) for name in (key, *problem.members)
             )
 
         def is_forgotten(problem: Problem) -> bool:
             if problem.id in unrecovered:
                 return True
-            departed = self._applications.history.get_departed(problem.subject)
+            departed = self._ledger.get(MEMBER, problem.subject)
             return problem.subject == ZOOSCOPE_SUBJECT or any(member in departed for member in problem.members)
 
-        self._update_absences(groups, now_ms)
-        unrecovered = {_get_problem_id(path, key) for path, key in self._providers.unrecovered}
+        outages = self._update_absences(groups, now_ms)
+        unrecovered = {_get_problem_id(*key) for key in outages.unrecovered}
         self._built = {path: self._build_if_changed(group) for path, group in groups.items() if group.problems}
         problems = [
             self._add_deadline(self._add_deleted_znodes(problem), now_ms)
@@ -202,8 +198,9 @@ class ApplicationMonitor:
             ],
             is_unknown_subject=lambda path: path not in present,
             is_unchecked=is_unchecked,
-            has_vanished=lambda problem: has_vanished(problem.subject) or self._has_lost_znode(problem),
+            has_vanished=lambda problem: has_vanished(problem.group_path) or self._has_lost_znode(problem),
             is_forgotten=is_forgotten,
+            postponed={_get_problem_id(*key) for key in outages.postponed},
         )
 
     def _check_access(self) -> CheckResult:
@@ -225,24 +222,31 @@ class ApplicationMonitor:
 
     def forget(self, problem: Problem, now_ms: Ms) -> None:
         """Forget what has left, or the applications that are unreadable, if ``problem`` reports them."""
-        for problem_id in (problem.id, *self._parts.get(problem.id, ())):
-            if problem_id in self._absences:
-                self._absences[problem_id].forget()
+        self._dismiss_absence(problem.id, now_ms)
         detector = self._applications.detector
         for unreadable, paths in detector.find_lost(self._context.tree).items():
             if APPLICATION_UNREADABLE.get_problem_id(unreadable) == problem.id:
                 for path in paths:
                     detector.forget_lost(path)
-        self._applications.history.forget_departed(lambda path: APPLICATION.get_problem_id(path) == problem.id)
+        for path in self._ledger.list_paths(MEMBER):
+            if APPLICATION.get_problem_id(path) == problem.id:
+                self._ledger.forget(MEMBER, path)
         self._built.clear()
         if self._find_deadline(problem) is not None:
-            self._applications.forget_removed_containers(problem.subject, now_ms)
+            self._applications.dismiss_removed_containers(problem.subject, now_ms)
+
+    def _dismiss_absence(self, problem_id: str, now_ms: Ms) -> None:
+        if problem_id in self._absences:
+            self._absences[problem_id].dismiss(now_ms)
+        for part in self._parts.get(problem_id, ()):
+            self._dismiss_absence(part, now_ms)
 
     def _find_deadline(self, problem: Problem) -> Ms | None:
         """Return when the last of the application's removed containers stops counting, if the problem covers them."""
         if problem.id != APPLICATION.get_problem_id(problem.subject):
             return None
-        return max(self._applications.detector.required_znodes.get_deadlines(problem.subject).values(), default=None)
+        roles = self._ledger.get(ROLE, problem.subject).values()
+        return max((entry.closes_at_ms for entry in roles if entry.is_problem), default=None)
 
     def _add_deadline(self, problem: Problem, now_ms: Ms) -> Problem:
         """Let a problem end like an absence if it reports a role whose container is gone, such as Druid's brokers."""
@@ -259,43 +263,52 @@ class ApplicationMonitor:
             lost_at_ms = self._tracker.get_start(missing_id)
         return problem.state == "active" and lost_at_ms is not None and lost_at_ms >= (problem.since or 0)
 
-    def _update_absences(self, groups: Mapping[Path, Group], now_ms: Ms) -> None:
+    def _update_absences(self, groups: Mapping[Path, Group], now_ms: Ms) -> Outages:
         detector = self._applications.detector
-        unobserved_ms = now_ms - (detector.known.observed_at_ms or now_ms)
-        detector.known.observed_at_ms = now_ms
-        was_observed = unobserved_ms < MAX_UNOBSERVED_MS
         unreadable = {path for paths in detector.find_lost(self._context.tree).values() for path in paths}
-        outages = {
+        critical = {
             problem.subject: problem
             for problem in self._tracker.active
             if problem.severity == "critical" and problem.id == APPLICATION.get_problem_id(problem.subject)
         }
-        absences = [
-            *find_vanished(self._context, detector, unreadable, outages, now_ms, was_observed=was_observed),
-            *self._providers.update(now_ms, unobserved_ms),
-            *self._services.update(groups, now_ms, was_observed=was_observed),
-        ]
+
+        def is_silenced(registry: Path, application: str) -> bool:
+            finding = ApplicationProblem("", "", "critical", get_outage_key(application))
+            return self._is_silenced(
+                _build_problem(registry, "", [finding], get_subject(registry, application)), now_ms
+            )
+
+        with self._ledger.observe(now_ms):
+            outages = find_outages(detector, is_silenced, now_ms)
+            absences = [
+                *find_vanished(self._context, detector, unreadable, critical, now_ms),
+                *outages.absences,
+                *find_empty_services(self._context, detector, groups, now_ms),
+            ]
         self._absences = {_get_problem_id(absence.path, absence.finding.key): absence for absence in absences}
         findings: dict[Path, list[ApplicationProblem]] = {}
+        parts = {(path, key) for absence in absences for path, key in absence.effects if path == absence.path}
         for absence in absences:
-            if not absence.is_unchecked:
+            if not absence.is_unchecked and (absence.path, absence.finding.key) not in parts:
                 # A group's status lists all of its problems, so it has room only for the first sentence of each.
                 message = absence.finding.message.partition(". ")[0].removesuffix(".") + "."
                 findings.setdefault(absence.path, []).append(replace(absence.finding, message=message, subjects=[]))
         if findings != self._findings:
             self._findings = findings
             self.absences_changed.send()
+        return outages
 
     def _build_absence_problems(self) -> Iterator[Problem]:
-        causes = {path: key for key, absence in self._absences.items() for path in absence.effects}
+        causes = {_get_problem_id(*key): cause for cause, absence in self._absences.items() for key in absence.effects}
         self._parts = {}
         for problem_id, absence in self._absences.items():
-            if cause := causes.get(absence.path, ""):
+            if cause := causes.get(problem_id, ""):
                 self._parts.setdefault(cause, []).append(problem_id)
             if absence.is_unchecked:
                 continue
+            problem = _build_problem(absence.path, absence.layout, [absence.finding], absence.subject)
             problem = replace(
-                _add_members(_build_problem(absence.path, absence.layout, [absence.finding]), absence.finding.subjects),
+                _add_members(problem, absence.finding.subjects),
                 evidence=absence.evidence,
                 impact=absence.impact,
                 subject_name=sanitize_name(absence.subject_name),
@@ -337,7 +350,8 @@ class ApplicationMonitor:
         built = self._built.get(group.path)
         if built is not None and built[0] == group:
             return built
-        return group, list(_build_problems(group, self._applications.history.get_departed(group.path)))
+        departed = {name for name, entry in self._ledger.get(MEMBER, group.path).items() if entry.is_problem}
+        return group, list(_build_problems(group, departed))
 
     def _add_deleted_znodes(self, problem: Problem) -> Problem:
         """Put the restore first while persistent znodes are missing, even if they are not a problem of their own yet.
@@ -410,13 +424,16 @@ def _add_members(problem: Problem, members: Iterable[str]) -> Problem:
     return replace(problem, members=tuple(names), omitted_member_count=len(excess))
 
 
-def _build_problem(path: Path, layout: str, findings: Sequence[ApplicationProblem], last_remedy: str = "") -> Problem:
-    """Combine the findings that have one key, of which the first is the most severe."""
+def _build_problem(
+    path: Path, layout: str, findings: Sequence[ApplicationProblem], subject: Path = "", last_remedy: str = ""
+) -> Problem:
+    """Combine the findings that have one key, of which the first is the most severe. See `Absence.subject`."""
     name = format_application(layout, path, format_path)
     message = f"{name}: {' '.join(finding.message for finding in findings)}"
     remedies = dict.fromkeys([*(finding.remedy for finding in findings), last_remedy])
     return replace(
-        APPLICATION.build_problem(findings[0].severity, path, message),
+        APPLICATION.build_problem(findings[0].severity, subject or path, message),
+        registry=find_short_ancestor(path) if subject else "",
         id=_get_problem_id(path, findings[0].key),
         application=name.replace("`", ""),
         remedy=" ".join(filter(None, remedies))[:MAX_TEXT_CHARS],
@@ -429,7 +446,7 @@ def _build_problems(group: Group, departed: Container[str]) -> Iterator[Problem]
     for key in dict.fromkeys(finding.key for finding in group.problems):
         findings = [finding for finding in group.problems if finding.key == key]
         last_remedy = "" if key else _RETIRED_REMEDY if not group.members else _REMOVED_REMEDY if can_forget else ""
-        problem = _build_problem(group.path, group.layout, findings, last_remedy)
+        problem = _build_problem(group.path, group.layout, findings, last_remedy=last_remedy)
         if not key:
             problem = _add_members(problem, sorted(missing.union(*(finding.subjects for finding in findings))))
         yield replace(

@@ -160,9 +160,11 @@ class CheckResult:
         is_unknown_subject: Identifies further subjects that were not covered, if the check cannot list them.
         is_unchecked: Identifies single problems that were not covered, although their subject was.
         has_vanished: Identifies the problems whose znodes are gone, if that does not mean that they have recovered.
-        is_forgotten: Identifies the problems that the check omits only because it has stopped waiting for a member.
+        is_forgotten: Identifies the problems that the check omits without a recovery, for example because it has
+            stopped waiting for a member, or because its rule was changed.
         hold_reason: Why the result cannot prove a recovery. Problems can then only start or become more severe.
         is_cause_undecided: Whether a common cause of the problems may be about to show.
+        postponed: The IDs of the problems that must stay pending, because they may be about to get a cause.
     """
 
     check: Check
@@ -177,6 +179,7 @@ class CheckResult:
     is_forgotten: Callable[[Problem], bool] = lambda problem: False
     hold_reason: str = ""
     is_cause_undecided: bool = False
+    postponed: Collection[str] = ()
 
     @property
     def is_current(self) -> bool:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
+from functools import partial
 from typing import TypeVar
 
 from msgspec.structs import replace
@@ -39,12 +40,14 @@ from zkbridge.features.health.server_reports import ServerReports
 from zkbridge.features.health.server_resources import ServerResourcesMonitor, ZxidMonitor
 from zkbridge.features.health.session_churn import SessionChurnMonitor
 from zkbridge.features.health.silences import Silences
+from zkbridge.features.health.subjects import list_aliases, resolve_subject
 from zkbridge.features.health.tracker import ProblemTracker
 from zkbridge.features.health.tree_monitor import TreeMonitor
 from zkbridge.features.health.zooscope import ZooscopeMonitor
 from zkbridge.features.sessions.feature import SessionsFeature
 from zkbridge.features.znodes.changes_topic import ChangeAuthors
 from zkbridge.model.observations import ServerMetricsReport
+from zkbridge.model.text import format_count
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Message, Ms
 from zkbridge.protocol.problems import (
@@ -135,10 +138,11 @@ class HealthFeature:
     ) -> None:
         self._context = context
         self._ensemble = ensemble
+        self._detector = applications.detector
         self._incidents = IncidentLog(context)
         self.tracker = ProblemTracker(self._incidents, is_one_shot=is_one_shot)
         self._trends = ProblemTrends()
-        self._silences = Silences()
+        self._silences = Silences(partial(list_aliases, applications.detector))
         self._indexing_lock = asyncio.Lock()
         self._trends_changed: Signal[[]] = Signal()
         self._security_changed: Signal[[]] = Signal()
@@ -154,6 +158,7 @@ class HealthFeature:
         self.scan_monitor = ScanMonitor(context)
         self._oversized = OversizedSessionMonitor(context, self.tree_monitor, sessions.registry, servers.reports)
         self._changes = ChangeWatcher(context, applications, authors)
+        self._failovers = FailoverWatcher(context, applications, ensemble.leader_history)
         rule_inputs = RuleInputs(
             context,
             applications,
@@ -162,12 +167,12 @@ class HealthFeature:
             reports=servers.reports,
             load_sources=LoadSources(ensemble.load, sessions.registry, applications.names),
             changes=self._changes,
-            failovers=FailoverWatcher(context, applications, ensemble.leader_history),
+            failovers=self._failovers,
             tracker=self.tracker,
             is_one_shot=is_one_shot,
         )
         self.rule_monitor = RuleMonitor(rule_inputs)
-        self.application_monitor = ApplicationMonitor(context, applications, self.tracker)
+        self.application_monitor = ApplicationMonitor(context, applications, self.tracker, self._silences.is_silenced)
         self._holds = RecoveryHolds(ensemble.data_loss, self.scan_monitor, self.tracker)
         self._restart_monitor = RestartMonitor(ensemble)
         monitors: list[Monitor] = [
@@ -185,7 +190,6 @@ class HealthFeature:
 
         for part in (self.tracker, self._incidents, self._trends, self._holds, self._oversized, self._restart_monitor):
             context.inputs.clock_stepped.connect(part.on_clock_step)
-        context.inputs.clock_stepped.connect(self.application_monitor.on_clock_step)
 
         # Call `evaluate` through `send_robust`, so that an exception does not affect the other receivers.
         second_passed: Signal[[Ms]] = Signal()
@@ -216,7 +220,8 @@ class HealthFeature:
 
     def attach(self, services: Services, records: RecordStore) -> None:
         async def silence(request: StoreSilence) -> Silence:
-            return self.silence(request.silence, services.clock())
+            stored = self.silence(request.silence, services.clock())
+            return next((item for item in self.report.silences if item.id == stored.id), stored)
 
         async def unsilence(request: EndSilence) -> Message:
             self.unsilence(request, services.clock())
@@ -255,7 +260,8 @@ class HealthFeature:
         """Store the problems, incidents and silences in ``records``, so that they survive a restart."""
         self.tracker.persist(records)
         self._incidents.persist(records)
-        self.application_monitor.persist(records)
+        self._changes.persist(records)
+        self._failovers.persist(records)
         self._oversized.persist(records)
         self._restart_monitor.persist(records)
         self._silences.persist(records)
@@ -267,6 +273,9 @@ class HealthFeature:
 
     def silence(self, silence: Silence, now_ms: Ms) -> Silence:
         """Store and return a silence, or raise `CommandError`."""
+        if silence.subject and not silence.problem:
+            subject = resolve_subject(silence.subject, self._detector, self._ensemble.state, self.tracker.tracked)
+            silence = replace(silence, subject=subject)
         self._silences.add(silence, BUILT_IN_CHECKS | {result.check.id for result in self.results})
         self.evaluate(now_ms)
         return silence
@@ -327,6 +336,7 @@ class HealthFeature:
 
         public, security = split(ranked)
         public_silences, security_silences = split(self._silences.list_all())
+        public_silences = [self._describe_coverage(silence, public) for silence in public_silences]
 
         if self._trends.update(public, now_ms):
             self._trends_changed.send()
@@ -345,6 +355,14 @@ class HealthFeature:
         if security_report != self.security_report:
             self.security_report = security_report
             self._security_changed.send()
+
+    def _describe_coverage(self, silence: Silence, problems: Sequence[Problem]) -> Silence:
+        count = self._silences.count_covered(silence, problems)
+        coverage = f"It matches {format_count(count, 'active problem') if count else 'no active problem'}."
+        server_ids = {probe.member.id for probe in self._ensemble.state.probes}
+        if silence.subject.isdecimal() and silence.subject not in server_ids:
+            coverage += f" Zooscope knows no server {silence.subject}."
+        return replace(silence, coverage=coverage)
 
     def _explain_unknown_status(self) -> str:
         """Return why Zooscope cannot read the tree or confirm the quorum, or '' if it can do both."""

@@ -146,7 +146,7 @@ class IncidentLog:
     def _report(
         self, kind: EventKind, problem: Problem, at_ms: Ms, duration_ms: float | None = None, user: str = ""
     ) -> None:
-        subjects = {problem.subject_kind: problem.subject}
+        subjects = {problem.subject_kind: problem.group_path}
         event = Event(
             kind,
             at_ms,

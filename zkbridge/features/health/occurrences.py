@@ -1,14 +1,17 @@
 """Notice what the rules ``changed`` and ``failover`` are about: something that happened, rather than a condition.
 
-Nothing here is stored, so what happens while Zooscope is stopped does not count.
+What each rule last saw is stored, so that what happens while Zooscope is stopped counts too.
 """
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import islice
 from typing import Literal, NamedTuple
+
+import msgspec
 
 from zkbridge.common.abbreviation import abbreviate_path
 from zkbridge.common.alert_rules import Rule
@@ -20,11 +23,13 @@ from zkbridge.mirror.tree import Difference
 from zkbridge.model.observations import format_hex
 from zkbridge.model.text import sanitize_name
 from zkbridge.model.visibility import ancestors
+from zkbridge.model.znode import Znode
 from zkbridge.protocol.base import Hex, Ms, Path
 from zkbridge.protocol.groups import format_application
 from zkbridge.protocol.prefixes import covers
 from zkbridge.protocol.znodes import Change
 from zkbridge.runtime.context import Context
+from zkbridge.storage import records as storage
 from zkbridge.zookeeper.command_client import UserWrite
 
 MAX_USER_WRITES = 1_000
@@ -39,6 +44,13 @@ class Occurrence(NamedTuple):
     monotonic_ms: Ms
 
 
+class _Seen(msgspec.Struct, frozen=True):
+    """What an earlier run knew about a watched path. See `_WatchedPath`."""
+
+    known_zxid: int
+    znode_count: int
+
+
 @dataclass
 class _WatchedPath:
     """The state of the ``changed`` rules of one znode or subtree.
@@ -47,12 +59,16 @@ class _WatchedPath:
         known_zxid: A znode that enters the tree without a later write has only become readable.
         unreported: The first change since the last evaluation.
         has_unreadable: Whether the subtree has an unreadable znode, or None if that must be found out again.
+        znode_count: The number of readable persistent znodes. After a restart, only this shows a deletion.
+        counted_generation: The `Tree.generation` in which those znodes were counted, or None before the first count.
     """
 
     known_zxid: int
     unreported: Difference | None = None
     latest: Occurrence | None = None
     has_unreadable: bool | None = None
+    znode_count: int = 0
+    counted_generation: int | None = None
 
 
 class ChangeWatcher:
@@ -72,7 +88,30 @@ class ChangeWatcher:
         self._subtrees: dict[Path, _WatchedPath] = {}
         self._prefixes: tuple[Path, ...] = ()
         self._user_writes: deque[tuple[Hex, str]] = deque(maxlen=MAX_USER_WRITES)
+        # By `_format_key`, what the previous run last saw, until it has been compared with the tree.
+        self._seen: dict[str, _Seen] = {}
         context.tree.observers.append(self._on_differences)
+
+    def persist(self, records: storage.RecordStore) -> None:
+        def list_records() -> dict[str, storage.Record[_Seen]]:
+            seen = {} if self._is_tree_current else dict(self._seen)
+            for recursive, by_path in ((False, self._znodes), (True, self._subtrees)):
+                for path, watched in by_path.items():
+                    key = _format_key(path, recursive=recursive)
+                    if watched.counted_generation is not None:
+                        seen[key] = _Seen(watched.known_zxid, watched.znode_count)
+                    elif key in self._seen:
+                        seen[key] = self._seen[key]
+            return {key: storage.Record(None, value) for key, value in seen.items()}
+
+        def restore(saved: Mapping[str, _Seen], stopped_at: Ms) -> None:
+            self._seen = dict(saved)
+
+        records.register(storage.Collection("watched-paths", _Seen, list_records, restore, list_records))
+
+    @property
+    def _is_tree_current(self) -> bool:
+        return self._context.session.is_serving and "/" in self._tree
 
     def watch(self, rules: Collection[Rule]) -> None:
         def keep(watched: dict[Path, _WatchedPath], *, recursive: bool) -> dict[Path, _WatchedPath]:
@@ -90,10 +129,31 @@ class ChangeWatcher:
         watched = (self._subtrees if rule.recursive else self._znodes).get(rule.path)
         if watched is None:
             return None
+        if watched.counted_generation != self._tree.generation and self._is_tree_current:
+            self._scan(rule, watched, now_ms)
         if watched.unreported is not None:
             watched.latest = Occurrence(self._describe(watched.unreported, now_ms), self._context.to_monotonic(now_ms))
             watched.unreported = None
         return watched.latest
+
+    def _scan(self, rule: Rule, watched: _WatchedPath, now_ms: Ms) -> None:
+        """Count the znodes. The first time, also compare them with what the previous run last saw."""
+        seen = self._seen.pop(_format_key(rule.path, recursive=rule.recursive), None)
+        if watched.counted_generation is not None:  # The database was unusable until this run had its own count.
+            seen = None
+        watched.znode_count, watched.counted_generation = 0, self._tree.generation
+        change = ""
+        for path, znode in islice(self._tree.walk(rule.path), None if rule.recursive else 1):
+            if _is_readable_persistent(znode):
+                watched.znode_count += 1
+                watched.known_zxid = max(watched.known_zxid, znode.mzxid)
+                if seen is not None and znode.mzxid > seen.known_zxid and not change:
+                    change = f"{format_path(path)} was {'created' if znode.czxid > seen.known_zxid else 'written'}"
+        is_readable = not (self._tree.is_unreadable_at_or_above(rule.path) or self.has_unreadable_descendant(rule.path))
+        if seen is not None and watched.znode_count < seen.znode_count and is_readable and not change:
+            change = f"{'A znode under ' if rule.path in self._tree else ''}{format_path(rule.path)} was deleted"
+        if change:
+            watched.latest = Occurrence(f"{change} while Zooscope was stopped.", self._context.to_monotonic(now_ms))
 
     def has_unreadable_descendant(self, path: Path) -> bool:
         watched = self._subtrees.get(path) or _WatchedPath(0)
@@ -119,14 +179,16 @@ class ChangeWatcher:
         if (old is not None and old.is_unreadable) != (new is not None and new.is_unreadable):
             for subtree in filter(None, map(self._subtrees.get, (path, *ancestors(path)))):
                 subtree.has_unreadable = None
-        if not _is_persistent_write(difference):
+        is_write = _is_persistent_write(difference)
+        count_change = _is_readable_persistent(new) - _is_readable_persistent(old)
+        if not (is_write or count_change):
             return
         lineage = [path, *ancestors(path)]
-        if any(member in self._tree.unreadable for member in lineage):
-            return
+        is_write &= not any(member in self._tree.unreadable for member in lineage)
         for watched in filter(None, (self._znodes.get(path), *map(self._subtrees.get, lineage))):
+            watched.znode_count += count_change
             was_readable = old is not None and not old.is_unreadable
-            if was_readable or (new is not None and new.mzxid > watched.known_zxid):
+            if is_write and (was_readable or (new is not None and new.mzxid > watched.known_zxid)):
                 watched.unreported = watched.unreported or difference
                 watched.known_zxid = max(watched.known_zxid, new.mzxid if new else 0)
 
@@ -152,21 +214,34 @@ class ChangeWatcher:
         return f"session {change.session}{name and f' ({sanitize_name(name)})'}"
 
 
+def _format_key(path: Path, *, recursive: bool) -> str:
+    return f"{'subtree' if recursive else 'znode'}:{path}"
+
+
+def _is_readable_persistent(znode: Znode | None) -> bool:
+    return znode is not None and not znode.is_unreadable and znode.kind not in _TRANSIENT_KINDS
+
+
 def _is_persistent_write(difference: Difference) -> bool:
     """Return False for ephemeral znodes and known containers, and for a new ACL or child count."""
     old, new = difference.old, difference.new
     if old is not None and new is not None and old.mzxid == new.mzxid and not old.is_unreadable:
         return False
     # Newer servers withhold the owner of an unreadable znode.
-    was_persistent = old is not None and not old.is_unreadable and old.kind not in _TRANSIENT_KINDS
-    return was_persistent or (new is not None and new.kind not in _TRANSIENT_KINDS)
+    return _is_readable_persistent(old) or (new is not None and new.kind not in _TRANSIENT_KINDS)
 
 
 class _Leader(NamedTuple):
-    """``since_ms`` identifies the term, and is not moved by a step of the clock. It is None during a vacancy."""
+    """The current term of a leader.
+
+    Attributes:
+        since_ms: Identifies the term, and is not moved by a step of the clock. It is None during a vacancy.
+        identity: Identifies the leader across restarts: its session, or a server's ID.
+    """
 
     since_ms: Ms | None
     name: str
+    identity: str
     takeover: Occurrence | None = None
 
 
@@ -178,12 +253,28 @@ class FailoverWatcher:
         self._applications = applications
         self._ensemble_terms = ensemble_terms
         self._leaders: dict[Path, _Leader | None] = {}
+        # The name and the identity of the leaders that the previous run last saw, until the current ones are known.
+        self._seen: dict[Path, dict[str, str]] = {}
         applications.groups_changed.connect(self._on_groups)
+
+    def persist(self, records: storage.RecordStore) -> None:
+        def list_records() -> dict[str, storage.Record[dict[str, str]]]:
+            seen = {path: self._seen[path] for path in self._leaders.keys() & self._seen.keys()}
+            for path, leader in self._leaders.items():
+                if leader is not None and leader.since_ms is not None:
+                    seen[path] = {"name": leader.name, "identity": leader.identity}
+            return {f"leader:{path}": storage.Record(None, value) for path, value in seen.items()}
+
+        def restore(saved: Mapping[str, dict[str, str]], stopped_at: Ms) -> None:
+            if not any(self._leaders.values()):
+                self._seen = {key.partition(":")[2]: value for key, value in saved.items()}
+
+        records.register(storage.Collection("watched-leaders", dict[str, str], list_records, restore, list_records))
 
     def watch(self, rules: Collection[Rule]) -> None:
         self._leaders = {rule.path: self._leaders.get(rule.path) for rule in rules}
         # A failover can precede a new rule's first evaluation. The first term is no occurrence, so it needs no time.
-        for path in [path for path, leader in self._leaders.items() if leader is None]:
+        for path in [path for path, leader in self._leaders.items() if leader is None and path not in self._seen]:
             self.update(path, now_ms=0)
 
     def get_latest(self, path: Path) -> Occurrence | None:
@@ -196,7 +287,7 @@ class FailoverWatcher:
             election = self._ensemble_terms.election
             if election is None or (term := self._ensemble_terms.terms[election.number]).until is not None:
                 return False
-            leader = _Leader(election.observed_at, f"server {sanitize_name(term.leader)}")
+            leader = _Leader(election.observed_at, f"server {sanitize_name(term.leader)}", term.leader)
             self._compare(path, leader, "leader of the ensemble", now_ms)
             return True
         group = self._applications.detector.get(path)
@@ -206,7 +297,7 @@ class FailoverWatcher:
         name = next((term.leader for term in reversed(terms) if term.leader), "")
         since_ms = self._context.to_monotonic(terms[-1].since) if terms[-1].leader else None
         role = f"{group.leader_title or 'leader'} of {format_application(group.product, path, format_path)}"
-        self._compare(path, _Leader(since_ms, name), role, now_ms)
+        self._compare(path, _Leader(since_ms, name, terms[-1].session), role, now_ms)
         return True
 
     def _on_groups(self, changes: GroupChanges, now_ms: Ms) -> None:
@@ -217,6 +308,9 @@ class FailoverWatcher:
         if path not in self._leaders:
             return
         previous = self._leaders[path] or leader
+        seen = self._seen.pop(path, None)
+        if seen is not None and seen["identity"] != leader.identity:
+            previous = _Leader(None, seen["name"], seen["identity"])
         takeover = previous.takeover
         if leader.since_ms is None:
             leader = previous

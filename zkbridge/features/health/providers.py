@@ -1,292 +1,302 @@
 """Find the Dubbo interfaces that have lost their providers, and the applications that they belonged to.
 
-Consumers can register for an interface that nobody has ever provided, so a missing provider is an outage only if
-Zooscope remembers it. `zkbridge.features.applications.declarations.Interfaces` describes the keys.
+Consumers can register for an interface that has never been provided, so a missing provider is an outage only if
+Zooscope remembers it. `zkbridge.features.applications.declarations.Interfaces` describes the keys. A registry has these
+kinds of entries in the ledger:
+
+    interface          A key that has had a provider. It is a part of the problem of its owner, the application.
+    dropped-interface  A key that its application has been running without. It is a problem of its own, so that it
+                       cannot hide a later outage of that application.
+    provider           An application that provides something.
+    consumer           A key that has consumers.
+    mass-failure       See `zkbridge.features.health.mass_failures`.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Set
+from dataclasses import dataclass, field
 from functools import partial
-from itertools import islice
 
-import msgspec
 from msgspec.structs import replace
 
+from zkbridge.common.abbreviation import abbreviate_key
 from zkbridge.features.applications.declarations import Interfaces
 from zkbridge.features.applications.detector import ApplicationDetector
 from zkbridge.features.applications.dubbo import REGISTRY, get_interface_key
-from zkbridge.features.applications.required_znodes import ABSENCE_RETENTION_MS
-from zkbridge.features.health.absences import Absence
-from zkbridge.model.clock_steps import shift_fields, shift_values
+from zkbridge.features.applications.ledger import (
+    CONSUMER,
+    DROPPED_INTERFACE,
+    INTERFACE,
+    JOINT_FAILURE_MS,
+    MASS_FAILURE,
+    PROVIDER,
+    Demand,
+    Entry,
+    Kind,
+    Ledger,
+    State,
+)
+from zkbridge.features.health import mass_failures
+from zkbridge.features.health.absences import Absence, ProblemKey
+from zkbridge.features.health.services import NO_INSTANCE
 from zkbridge.model.text import format_count, format_names, sanitize_name
 from zkbridge.model.znode import join, parent_of
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.groups import ApplicationProblem
-from zkbridge.protocol.topics import MAX_PATH_BYTES
-from zkbridge.storage.records import Collection, Record, RecordStore
 
 # An application registers and removes its interfaces one at a time. One that it lacks for longer has been dropped.
 MIN_DROPPED_MS = 30_000
 # The same after an outage, when the application may still be starting, or crashing again.
 MIN_DROPPED_AFTER_OUTAGE_MS = 300_000
-# If all providers and all consumers leave within this time, they have probably failed together.
-MAX_JOINT_FAILURE_MS = 60_000
-# For each registry, this limits the departed providers, and separately the dismissed interfaces.
-MAX_REMEMBERED_KEYS = 20_000
 MAX_DELETED_REGISTRIES = 10
-_DISMISSAL_RENEWAL_MS = 3_600_000
 
+_KINDS = (INTERFACE, DROPPED_INTERFACE, MASS_FAILURE, PROVIDER, CONSUMER)
+_MASS_FAILURE_KEY = "mass-failure"
 _IMPACT = "Calls fail, and consumers that check for a provider fail to start."
 _EVIDENCE = "Zooscope has seen a provider, and the registry had consumers when it left, or since."
 _RETIRED = "has been retired, dismiss this on Health."
 
 
-class _Departure(msgspec.Struct, frozen=True):
-    """The last provider of a key.
+@dataclass
+class Outages:
+    """The problems of all registries.
 
     Attributes:
-        running_since_ms: Since when the application has been providing other interfaces, but not this one.
-        needed_key: What consumers ask for in vain, or '' if none does.
-        is_held: Whether it stays a problem if the consumers leave, because they may have failed for lack of it.
+        unrecovered: The problems that have just lost an interface or a member that is still missing, for example
+            because it has become a problem of its own. If one of them ends now, that is no recovery.
+        postponed: The problems that may be about to become a part of a mass failure.
     """
 
-    application: str
-    left_at_ms: Ms
-    running_since_ms: Ms | None = None
-    needed_key: str = ""
-    is_held: bool = False
-    is_dropped: bool = False
-
-    def get_problem_key(self, key: str) -> str:
-        """Return the key of the problem that this is a part of, or '' if there is none."""
-        if not self.needed_key:
-            return ""
-        if self.is_dropped:
-            return f"dropped:{sanitize_name(key)}"
-        is_down = self.running_since_ms is None or self.is_held
-        return f"no-provider:{sanitize_name(self.application)}" if is_down else ""
+    absences: list[Absence] = field(default_factory=list)
+    unrecovered: set[ProblemKey] = field(default_factory=set)
+    postponed: set[ProblemKey] = field(default_factory=set)
 
 
-class _Registry(msgspec.Struct, frozen=True):
-    """The memory of one registry.
+def find_outages(detector: ApplicationDetector, is_silenced: Callable[[Path, str], bool], now_ms: Ms) -> Outages:
+    """Compare the registries with a current tree. ``is_silenced`` takes a registry and the name of an application."""
+    ledger, outages = detector.ledger, Outages()
+    deleted_count = 0
+    for path in dict.fromkeys([*(path for kind in _KINDS for path in ledger.list_paths(kind)), *detector.interfaces]):
+        interfaces = detector.interfaces.get(path)
+        if (
+            interfaces is None
+            and detector.get_declaration(path) is not REGISTRY
+            and path not in detector.pending_groups
+        ):
+            # The registry's deletion is a problem of its own. Only the outages that were reported before remain.
+            deleted_count += 1
+            interfaces = Interfaces()
+            for kind in _KINDS:
+                for name, entry in list(ledger.get(kind, path).items()):
+                    if entry.state is not State.REPORTED or deleted_count > MAX_DELETED_REGISTRIES:
+                        ledger.put(kind, path, name, None)
+        registry = _Registry(ledger, path, interfaces or Interfaces(), outages, now_ms)
+        if interfaces is None:
+            outages.absences += [absence._replace(is_unchecked=True) for absence in registry.list_absences()]
+        else:
+            registry.follow(partial(is_silenced, path))
+            outages.absences += registry.list_absences()
+    return outages
 
-    Attributes:
-        providers: The application of each key that had a provider when Zooscope last looked.
-        dismissed: For each key whose lack of a provider was dismissed, about when it last had consumers.
-        consumed: The keys that had consumers when Zooscope last looked.
-        consumers_left_at_ms: When each key that had consumers within the last minute lost them.
-    """
 
-    providers: dict[str, str] = {}
-    departures: dict[str, _Departure] = {}
-    dismissed: dict[str, Ms] = {}
-    consumed: frozenset[str] = frozenset()
-    consumers_left_at_ms: dict[str, Ms] = {}
-
-    def shift(self, step_ms: float) -> _Registry:
-        fields = ("left_at_ms", "running_since_ms")
-        departures = {key: shift_fields(departure, step_ms, *fields) for key, departure in self.departures.items()}
-        shifted = replace(self, departures=departures, dismissed=shift_values(self.dismissed, step_ms))
-        return replace(shifted, consumers_left_at_ms=shift_values(self.consumers_left_at_ms, step_ms))
+def get_subject(registry: Path, application: str) -> Path:
+    """Return the subject of an application's problems, which a silence of its registry covers too."""
+    return join(registry, sanitize_name(abbreviate_key(application)).replace("/", "%2F")) if application else registry
 
 
-class ProviderMemory:
-    """Remember the providers of each Dubbo registry for a day after they have left, also across restarts.
+def get_service_path(registry: Path, application: str) -> Path:
+    return join(join(parent_of(registry), "services"), application)
 
-    Args:
-        is_active: Returns whether the registry at a path has an active problem with a key.
 
-    Attributes:
-        unrecovered: The path and key of each active problem from which the last update has removed an interface that
-            still has no provider. If the problem ends now, that is no recovery. For example, the interface has become
-            a problem of its own, or the consumers of a replaced version have left.
-    """
+def get_outage_key(application: str) -> str:
+    return f"no-provider:{sanitize_name(application)}"
 
-    def __init__(self, detector: ApplicationDetector, is_active: Callable[[Path, str], bool]) -> None:
-        self._is_active = is_active
-        self._detector = detector
-        self._registries: dict[Path, _Registry] = {}
-        self.unrecovered: set[tuple[Path, str]] = set()
 
-    def persist(self, records: RecordStore) -> None:
-        def list_records() -> dict[str, Record[_Registry]]:
-            return {path: Record(None, item) for path, item in self._registries.items() if len(path) <= MAX_PATH_BYTES}
+@dataclass
+class _Registry:
+    """One look at one registry."""
 
-        def restore(saved: Mapping[Path, _Registry], stopped_at: Ms) -> None:
-            self._registries = dict(saved) | self._registries
+    ledger: Ledger
+    path: Path
+    interfaces: Interfaces
+    outages: Outages
+    now_ms: Ms
 
-        def get_version() -> object:
-            return dict(self._registries)
+    def follow(self, is_silenced: Callable[[str], bool]) -> None:
+        ledger, path, interfaces, now_ms = self.ledger, self.path, self.interfaces, self.now_ms
+        problem_keys = {key: problem_key for problem_key, entries in self._group().items() for key in entries}
+        for kind, names in ((PROVIDER, interfaces.applications), (CONSUMER, interfaces.consumed)):
+            present = {name for name, entry in ledger.get(kind, path).items() if entry.is_present}
+            for name in names - present:
+                ledger.note_presence(kind, path, name, now_ms)
+            for name in present - names:
+                ledger.note_absence(kind, path, name, Demand.NONE, now_ms)
+        for key, application in interfaces.providers.items():
+            entry = ledger.get(INTERFACE, path).get(key)
+            if entry is None or not entry.is_present or entry.owner != application:
+                ledger.note_presence(INTERFACE, path, key, now_ms, owner=application)
 
-        records.register(Collection("providers", _Registry, list_records, restore, get_version, shift=_Registry.shift))
+        had_mass_failure = bool(ledger.get(MASS_FAILURE, path))
+        members, wave = mass_failures.find_members(ledger, path, self._list_consumed, is_silenced, now_ms)
+        for application in wave:
+            self.outages.postponed.update([(path, get_outage_key(application)), *self._list_services(application)])
+        self._follow_interfaces(members)
+        problems = self._group()
+        for key, problem_key in problem_keys.items():
+            if key not in interfaces.provided and key not in problems.get(problem_key, ()):
+                self.outages.unrecovered.add((path, problem_key))
+        down = {name for name in members if get_outage_key(name) in problems}
+        mass_failures.release_members(ledger, path, down, now_ms)
+        if had_mass_failure and (down or not members or members - interfaces.applications):
+            self.outages.unrecovered.add((path, _MASS_FAILURE_KEY))
 
-    def on_clock_step(self, step_ms: float) -> None:
-        self._registries = {path: registry.shift(step_ms) for path, registry in self._registries.items()}
+    def _follow_interfaces(self, mass_failure: Set[str]) -> None:
+        ledger, path, interfaces = self.ledger, self.path, self.interfaces
+        missing = {}
+        for kind in (DROPPED_INTERFACE, INTERFACE):
+            for key, entry in list(ledger.get(kind, path).items()):
+                if key not in interfaces.provided:
+                    missing[key] = kind, entry
+                elif kind is DROPPED_INTERFACE or key not in interfaces.providers:
+                    ledger.put(kind, path, key, None)
+        # Consumers lack the provider of their own version and group if there was one, and otherwise the instances.
+        needed = {key if key in missing else any_key: key for key, any_key in interfaces.unprovided.items()}
+        is_deserted = not (interfaces.providers or interfaces.consumed)
+        for key, (known_kind, entry) in missing.items():
+            kind = DROPPED_INTERFACE if self._is_dropped(key, entry) else known_kind
+            if kind is not known_kind:
+                ledger.put(known_kind, path, key, None)
+            ledger.put(kind, path, key, replace(entry, label=needed.get(key, entry.label)))
+            has_failed_jointly = is_deserted or entry.owner in mass_failure
+            demand = self._find_demand(kind, key, entry, needed.get(key, ""), has_failed_jointly=has_failed_jointly)
+            ledger.note_absence(kind, path, key, demand, self.now_ms)
 
-    def update(self, now_ms: Ms, unobserved_ms: float) -> Iterator[Absence]:
-        """Compare the providers with a current tree, and yield the problems.
+    def _is_dropped(self, key: str, entry: Entry) -> bool:
+        provider = self.ledger.get(PROVIDER, self.path).get(entry.owner)
+        if entry.is_present or provider is None or not provider.is_present or key in self.interfaces.unknown:
+            return False
+        limit_ms = MIN_DROPPED_AFTER_OUTAGE_MS if entry.state is State.REPORTED else MIN_DROPPED_MS
+        return self.now_ms - max(entry.left_at_ms, provider.returned_at_ms) >= limit_ms
 
-        Args:
-            unobserved_ms: The time since the previous call. A missing provider may have left that long ago.
-        """
-        detector = self._detector
-        deleted_count = 0
-        self.unrecovered = set()
-        for path in dict.fromkeys([*self._registries, *detector.interfaces]):
-            registry = self._registries.get(path, _Registry())
-            if unobserved_ms >= ABSENCE_RETENTION_MS:
-                registry = replace(registry, providers={})
-            is_active = partial(self._is_active, path)
-            interfaces = detector.interfaces.get(path)
-            if interfaces is not None:
-                before, registry = registry.departures, _follow(registry, interfaces, is_active, now_ms)
-                for key in before.keys() & registry.departures.keys():
-                    problem_key = before[key].get_problem_key(key)
-                    if problem_key != registry.departures[key].get_problem_key(key) and is_active(problem_key):
-                        self.unrecovered.add((path, problem_key))
-            elif detector.get_declaration(path) is not REGISTRY and path not in detector.pending_groups:
-                # The registry's deletion is a problem of its own. Only the outages that were reported before remain.
-                interfaces = Interfaces()
-                departures = _follow(registry, interfaces, is_active, now_ms).departures.items()
-                registry = _Registry(
-                    departures={k: item for k, item in departures if is_active(item.get_problem_key(k))}
-                )
-                deleted_count += bool(registry.departures)
-                if not registry.departures or deleted_count > MAX_DELETED_REGISTRIES:
-                    self._registries.pop(path, None)
-                    continue
-            self._registries[path] = registry
-            yield from self._list_outages(path, interfaces, now_ms)
-            if interfaces is not None:
-                yield from self._list_unexplained(path, interfaces, now_ms)
+    def _find_demand(self, kind: Kind, key: str, entry: Entry, needed_key: str, *, has_failed_jointly: bool) -> Demand:
+        """``needed_key`` is what the consumers of ``key`` ask for, or '' if there are none."""
+        interfaces = self.interfaces
+        is_running = entry.owner in interfaces.applications
+        if key in interfaces.unknown:
+            return Demand.UNKNOWN
+        if is_running and not needed_key and get_interface_key(key) in interfaces.provided:
+            return Demand.RETIRED  # Another version has replaced it, and its consumers are meant to leave.
+        if is_running and kind is INTERFACE:
+            return Demand.NONE  # It may be about to be registered, or to be dropped.
+        if not needed_key:
+            return Demand.WANTED if has_failed_jointly and self._had_consumers(key, entry) else Demand.NONE
+        # A consumer that starts after the provider has left may exit at once, long before the grace period ends.
+        consumer = self.ledger.get(CONSUMER, self.path).get(needed_key)
+        is_new = consumer is not None and consumer.returned_at_ms == self.now_ms
+        return Demand.MISSED if is_new and entry.state is State.QUIET else Demand.WANTED
 
-    def _list_outages(self, path: Path, interfaces: Interfaces | None, now_ms: Ms) -> Iterator[Absence]:
-        """Yield a problem for each application that is down, and for each interface that a running one has dropped."""
-        outages: defaultdict[str, dict[str, _Departure]] = defaultdict(dict)
-        for key, departure in self._registries[path].departures.items():
-            if problem_key := departure.get_problem_key(key):
-                outages[problem_key][key] = departure
-        for problem_key, departures in outages.items():
-            keys = sorted({departure.needed_key for departure in departures.values()})
-            first = next(iter(departures.values()))
-            application = first.application
-            name = f"The application {sanitize_name(application)}" if application else "An application without a name"
-            if first.is_dropped:
-                message = f"{keys[0]} has no provider. {name} has been running without it."
-                remedy = f"Deploy a version that provides the interface. If it {_RETIRED}"
-            else:
-                state = "has no provider" if first.running_since_ms is None else "has returned only in part"
-                message = f"{name} {state}. Consumers lack {_format_interfaces(keys)}."
-                remedy = f"Start the application, and read its logs. If it {_RETIRED}"
-            services = (join(path, application), join(join(parent_of(path), "services"), application))
-            yield Absence(
-                path,
-                REGISTRY.title,
-                ApplicationProblem(message, remedy, "critical", problem_key),
-                evidence=_EVIDENCE,
-                impact=_IMPACT,
-                forget=partial(self._dismiss, path, [*departures, *keys], now_ms),
-                closes_at=max(departure.left_at_ms for departure in departures.values()) + ABSENCE_RETENTION_MS,
-                subject_name=keys[0] if first.is_dropped else application,
-                is_unchecked=interfaces is None or departures.keys() <= interfaces.unknown,
-                effects=() if first.is_dropped else services,
-            )
+    def _had_consumers(self, key: str, entry: Entry) -> bool:
+        """Return whether the interface is a problem, or has just left and had consumers within the last minute."""
+        consumer = self.ledger.get(CONSUMER, self.path).get(key)
+        provider = self.ledger.get(PROVIDER, self.path).get(entry.owner)
+        if entry.is_problem or entry.has_ended or consumer is None or provider is None:
+            return entry.is_problem
+        last_seen_ms = (self.now_ms if item.is_present else item.left_at_ms for item in (consumer, provider))
+        return self.now_ms - min(last_seen_ms) <= JOINT_FAILURE_MS
 
-    def _list_unexplained(self, path: Path, interfaces: Interfaces, now_ms: Ms) -> Iterator[Absence]:
-        """Yield one warning for the interfaces that once had a provider, which Zooscope does not remember."""
-        registry = self._registries[path]
-        keys = sorted(
-            key
-            for key in interfaces.once_provided - registry.dismissed.keys() - registry.departures.keys()
-            if interfaces.unprovided[key] not in registry.departures
-        )
-        if keys:
+    def _list_consumed(self) -> set[str]:
+        return {
+            entry.owner
+            for key, entry in self.ledger.get(INTERFACE, self.path).items()
+            if not (key in self.interfaces.provided or key in self.interfaces.unknown)
+            and self._had_consumers(key, entry)
+        }
+
+    def _group(self) -> dict[str, dict[str, Entry]]:
+        """Return the interfaces that are problems, by the key of their problem."""
+        problems: defaultdict[str, dict[str, Entry]] = defaultdict(dict)
+        for kind in (INTERFACE, DROPPED_INTERFACE):
+            for key, entry in self.ledger.get(kind, self.path).items():
+                if entry.is_problem:
+                    problem_key = get_outage_key(entry.owner) if kind is INTERFACE else f"dropped:{sanitize_name(key)}"
+                    problems[problem_key][key] = entry
+        return problems
+
+    def list_absences(self) -> Iterator[Absence]:
+        members = {name: entry for name, entry in self.ledger.get(MASS_FAILURE, self.path).items() if entry.is_problem}
+        if members:
+            yield self._describe_mass_failure(members)
+        yield from (self._describe_outage(problem_key, entries) for problem_key, entries in self._group().items())
+        # These once had a provider, which Zooscope does not remember.
+        if keys := sorted(filter(self._is_unexplained, self.interfaces.once_provided)):
             message = f"Consumers have no provider for {_format_interfaces(keys)}."
             remedy = f"Start a provider with the same version and group. If the provider {_RETIRED}"
             yield Absence(
-                path,
+                self.path,
                 REGISTRY.title,
                 ApplicationProblem(message, remedy, key="unprovided", subjects=keys),
                 evidence="The znodes show that there once was a provider, but Zooscope remembers none.",
                 impact="Calls fail, if the consumers still make any.",
-                forget=partial(self._dismiss, path, keys, now_ms),
+                dismiss=partial(self.ledger.dismiss, INTERFACE, self.path, keys),
             )
 
-    def _dismiss(self, path: Path, keys: Iterable[str], now_ms: Ms) -> None:
-        if (registry := self._registries.get(path)) is None:
-            return
-        dismissed = dict.fromkeys(keys, now_ms)
-        self._registries[path] = replace(
-            registry,
-            departures={key: departure for key, departure in registry.departures.items() if key not in dismissed},
-            dismissed=dict(islice((dismissed | registry.dismissed).items(), MAX_REMEMBERED_KEYS)),
+    def _is_unexplained(self, key: str) -> bool:
+        entries = (
+            self.ledger.get(kind, self.path).get(name)
+            for kind in (INTERFACE, DROPPED_INTERFACE)
+            for name in (key, self.interfaces.unprovided[key])
         )
+        return all(entry is None or entry.state is State.CLOSED for entry in entries)
+
+    def _describe_mass_failure(self, members: dict[str, Entry]) -> Absence:
+        """The text names no application, because an open alert would go on naming one that has recovered."""
+        count = format_count(len(members), "is", "are")
+        message = f"Most of its applications lost all of their providers within a minute. {count} still down."
+        remedy = "Look for a common cause, such as the network. If they have been retired, dismiss this on Health."
+        return Absence(
+            self.path,
+            REGISTRY.title,
+            ApplicationProblem(message, remedy, "critical", _MASS_FAILURE_KEY, subjects=sorted(members)),
+            evidence="They had consumers within that minute. Health lists the applications that are still down.",
+            impact=_IMPACT,
+            dismiss=lambda now_ms: self.ledger.forget(MASS_FAILURE, self.path),
+            closes_at=max(entry.closes_at_ms for entry in members.values()),
+            effects=tuple((self.path, get_outage_key(application)) for application in members),
+        )
+
+    def _describe_outage(self, problem_key: str, entries: dict[str, Entry]) -> Absence:
+        keys = sorted({entry.label or key for key, entry in entries.items()})
+        application = next(iter(entries.values())).owner
+        kind = INTERFACE if problem_key == get_outage_key(application) else DROPPED_INTERFACE
+        name = f"The application {sanitize_name(application)}" if application else "An application without a name"
+        if kind is DROPPED_INTERFACE:
+            message = f"{keys[0]} has no provider. {name} has been running without it."
+            remedy = f"Deploy a version that provides the interface. If it {_RETIRED}"
+        else:
+            state = "has returned only in part" if application in self.interfaces.applications else "has no provider"
+            message = f"{name} {state}. Consumers lack {_format_interfaces(keys)}."
+            remedy = f"Start the application, and read its logs. If it {_RETIRED}"
+        return Absence(
+            self.path,
+            REGISTRY.title,
+            ApplicationProblem(message, remedy, "critical", problem_key),
+            evidence=_EVIDENCE,
+            impact=_IMPACT,
+            dismiss=partial(self.ledger.dismiss, kind, self.path, entries),
+            closes_at=max(entry.closes_at_ms for entry in entries.values()),
+            subject=get_subject(self.path, application),
+            subject_name=application if kind is INTERFACE else keys[0],
+            is_unchecked=entries.keys() <= self.interfaces.unknown,
+            effects=self._list_services(application) if kind is INTERFACE else (),
+        )
+
+    def _list_services(self, application: str) -> tuple[ProblemKey, ...]:
+        """A registry with its own ``group`` has the instances next to its interfaces."""
+        paths = (join(self.path, application), get_service_path(self.path, application))
+        return tuple((path, NO_INSTANCE.key) for path in paths)
 
 
 def _format_interfaces(keys: list[str]) -> str:
     return f"{format_count(len(keys), 'interface')}: {format_names(keys)}"
-
-
-def _follow(registry: _Registry, interfaces: Interfaces, is_active: Callable[[str], bool], now_ms: Ms) -> _Registry:
-    """Return the memory after one more look at the registry."""
-    providers = dict(interfaces.providers)
-    departures = dict(registry.departures)
-    for key in sorted(registry.providers.keys() - providers.keys()):
-        if key in interfaces.unknown:
-            providers[key] = registry.providers[key]
-        elif len(departures) < MAX_REMEMBERED_KEYS:
-            departures[key] = _Departure(registry.providers[key], now_ms)
-    departures = {
-        key: departure
-        for key, departure in departures.items()
-        if key not in interfaces.provided and now_ms - departure.left_at_ms < ABSENCE_RETENTION_MS
-    }
-    dismissed = {
-        key: now_ms if key in interfaces.unprovided and now_ms - at_ms > _DISMISSAL_RENEWAL_MS else at_ms
-        for key, at_ms in registry.dismissed.items()
-        if key not in interfaces.provided and (key in interfaces.unprovided or now_ms - at_ms < ABSENCE_RETENTION_MS)
-    }
-    # Consumers lack the provider of their own version and group if there was one, and otherwise the instances.
-    needed = {
-        key if key in departures else any_key: key
-        for key, any_key in interfaces.unprovided.items()
-        if key not in dismissed
-    }
-    consumers_left_at_ms = {
-        key: at_ms for key, at_ms in registry.consumers_left_at_ms.items() if now_ms - at_ms < MAX_JOINT_FAILURE_MS
-    } | dict.fromkeys(registry.consumed - interfaces.consumed, now_ms)
-    is_deserted = not (providers or interfaces.consumed)
-    for key, departure in departures.items():
-        if key in interfaces.unknown:
-            continue
-        departure = _follow_application(departure, departure.application in interfaces.applications, now_ms)
-        is_down = departure.running_since_ms is None
-        has_left_together = key in consumers_left_at_ms and now_ms - departure.left_at_ms < MAX_JOINT_FAILURE_MS
-        if is_deserted and (departure.needed_key or has_left_together):
-            needed[key] = departure.needed_key or key
-        if key in needed:
-            # A consumer that starts after the provider has left may exit at once, long before a problem is active.
-            was_missing = (is_down or departure.is_dropped) and key in registry.departures
-            is_new_consumer = was_missing and not (departure.needed_key or is_deserted)
-            departure = replace(departure, needed_key=needed[key])
-            if is_new_consumer or is_active(departure.get_problem_key(key)):
-                departure = replace(departure, is_held=True)
-        if not (is_down or key in needed) and get_interface_key(key) in interfaces.provided:
-            departure = replace(departure, is_held=False)  # The consumers of a replaced version are meant to leave.
-        if not (departure.is_held or key in needed):
-            departure = replace(departure, needed_key="")
-        departures[key] = departure
-    return _Registry(providers, departures, dismissed, frozenset(interfaces.consumed), consumers_left_at_ms)
-
-
-def _follow_application(departure: _Departure, is_running: bool, now_ms: Ms) -> _Departure:
-    """A dropped interface stays dropped, so that it does not become a part of its application's later outage."""
-    if departure.is_dropped:
-        return departure
-    if not is_running:
-        return replace(departure, running_since_ms=None)
-    since_ms = departure.running_since_ms or now_ms
-    limit_ms = MIN_DROPPED_AFTER_OUTAGE_MS if departure.is_held else MIN_DROPPED_MS
-    return replace(departure, running_since_ms=since_ms, is_dropped=now_ms - since_ms >= limit_ms)

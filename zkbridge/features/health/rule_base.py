@@ -14,7 +14,7 @@ from zkbridge.common.alert_rules import Rule
 from zkbridge.common.check_ids import BUILT_IN_CHECKS
 from zkbridge.features.applications.feature import ApplicationsFeature
 from zkbridge.features.ensemble.feature import EnsembleFeature
-from zkbridge.features.health.check import DOCS_PAGE, ENSEMBLE, Check, CheckResult
+from zkbridge.features.health.check import DOCS_PAGE, ENSEMBLE, MAX_TEXT_CHARS, Check, CheckResult
 from zkbridge.features.health.load_source import LoadSources
 from zkbridge.features.health.occurrences import ChangeWatcher, FailoverWatcher, Occurrence
 from zkbridge.features.health.server_reports import ServerReports
@@ -123,9 +123,15 @@ class RuleKind(ABC):
         )
 
     def build_problem(self, check: Check, rule: Rule, subject: str, message: str) -> Problem:
-        evidence = f"The rule applies when {self.describe(rule)}."
-        problem = check.build_problem(rule.severity, subject, message, evidence=evidence)
+        problem = check.build_problem(rule.severity, subject, message, evidence=self._format_evidence(rule))
         return problem if check.id in BUILT_IN_CHECKS else replace(problem, docs=f"{DOCS_PAGE}#rules")
+
+    def has_changed(self, rule: Rule, problem: Problem) -> bool:
+        """Return whether another version of the rule reported the problem, perhaps before a restart."""
+        return (problem.severity, problem.evidence) != (rule.severity, self._format_evidence(rule))
+
+    def _format_evidence(self, rule: Rule) -> str:
+        return sanitize_name(f"The rule applies when {self.describe(rule)}.", MAX_TEXT_CHARS)
 
     def explain_unknown(self, path: Path) -> str:
         """Return why the state of a znode is not known, or ''."""

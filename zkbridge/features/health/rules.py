@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import dataclasses
 from collections.abc import Iterator, Mapping
+from functools import partial
 
 from zkbridge.common.alert_rules import Rule
 from zkbridge.features.health.check import Check, CheckResult
@@ -47,7 +49,8 @@ class RuleMonitor:
     def evaluate_rule(self, name: str, rule: Rule, now_ms: Ms, title: str = "") -> CheckResult:
         if (kind := self._kinds.get(rule.kind)) is None:
             return CheckResult(Check(name, name, "zooscope", "", ""), skip_reason=UNKNOWN_KIND_REASON)
-        return kind.evaluate(kind.build_check(name, title or name, rule), rule, now_ms)
+        result = kind.evaluate(kind.build_check(name, title or name, rule), rule, now_ms)
+        return dataclasses.replace(result, is_forgotten=partial(kind.has_changed, rule))
 
     def describe(self, rule: Rule) -> str:
         """Return the condition under which the rule reports a problem, or '' if its kind is unknown."""

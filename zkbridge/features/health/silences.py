@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Set
+from collections.abc import Callable, Iterable, Set
 from typing import Final
 
 from msgspec.structs import replace
 
 from zkbridge.features.health.check import rename_problem_id
+from zkbridge.model.znode import name_of
 from zkbridge.protocol.base import CommandError, Ms
 from zkbridge.protocol.problems import SEVERITIES, Problem, Silence
 from zkbridge.runtime.signals import Signal
@@ -17,9 +18,14 @@ MAX_SILENCES = 1_000
 
 
 class Silences:
-    """The active and the scheduled silences, which persist across restarts."""
+    """The active and the scheduled silences, which persist across restarts.
 
-    def __init__(self) -> None:
+    Args:
+        list_aliases: Returns the other subjects whose silences cover a subject.
+    """
+
+    def __init__(self, list_aliases: Callable[[str], Set[str]]) -> None:
+        self._list_aliases = list_aliases
         self._silences: Final[dict[str, Silence]] = {}
         self._edited: Signal[[]] = Signal()
 
@@ -59,9 +65,17 @@ class Silences:
         for key in [key for key, silence in self._silences.items() if silence.expires_at <= now_ms]:
             del self._silences[key]
 
+    def count_covered(self, silence: Silence, problems: Iterable[Problem]) -> int:
+        return sum(self._covers(silence, problem) for problem in problems)
+
+    def is_silenced(self, problem: Problem, now_ms: Ms) -> bool:
+        return self.apply(problem, now_ms).silence is not None
+
     def apply(self, problem: Problem, now_ms: Ms) -> Problem:
         """Return ``problem`` with the longest-lasting silence that covers it now."""
-        covering = [item for item in self._silences.values() if item.starts_at <= now_ms and _covers(item, problem)]
+        covering = [
+            item for item in self._silences.values() if item.starts_at <= now_ms and self._covers(item, problem)
+        ]
         return replace(problem, silence=max(covering, key=lambda item: item.expires_at)) if covering else problem
 
     def _list_records(self) -> dict[str, Record[Silence]]:
@@ -71,14 +85,17 @@ class Silences:
     def _restore(self, silences: dict[str, Silence], observed_until_ms: Ms) -> None:
         self._silences.update(silences)
 
-
-def _covers(silence: Silence, problem: Problem) -> bool:
-    if silence.problem:
-        return (
-            silence.problem == problem.id
-            and SEVERITIES.index(problem.severity) <= SEVERITIES.index(silence.severity)
-            and (silence.members is None or set(problem.members) <= set(silence.members))
-        )
-    # A path includes its descendants.
-    has_subject = not silence.subject or f"{problem.subject}/".startswith(f"{silence.subject.rstrip('/')}/")
-    return has_subject and silence.check in ("", problem.check)
+    def _covers(self, silence: Silence, problem: Problem) -> bool:
+        if silence.problem:
+            return (
+                silence.problem == problem.id
+                and SEVERITIES.index(problem.severity) <= SEVERITIES.index(silence.severity)
+                and (silence.members is None or set(problem.members) <= set(silence.members))
+            )
+        if silence.check not in ("", problem.check):
+            return False
+        # A path includes its descendants.
+        if not silence.subject or f"{problem.subject}/".startswith(f"{silence.subject.rstrip('/')}/"):
+            return True
+        has_same_name = name_of(silence.subject) == name_of(problem.subject)
+        return has_same_name and silence.subject in self._list_aliases(problem.subject)

@@ -18,7 +18,7 @@ from typing import NamedTuple
 import msgspec
 from msgspec.structs import replace
 
-from zkbridge.features.applications.required_znodes import ABSENCE_RETENTION_MS
+from zkbridge.features.applications.ledger import ABSENCE_RETENTION_MS
 from zkbridge.features.health.check import Check, CheckResult, rename_problem_id
 from zkbridge.features.health.incidents import IncidentLog
 from zkbridge.model.clock_steps import shift, shift_fields
@@ -123,7 +123,8 @@ class ProblemTracker:
         """Apply one evaluation, and return the problems that it has resolved. Closed problems are not among them.
 
         Args:
-            has_all_checks: Whether a check that has no result has ceased to exist, like a rule that was deleted.
+            has_all_checks: Whether a check that has no result has ceased to exist, like a rule that was deleted. Its
+                problems are then closed, because their conditions may still hold.
             dismissal: Closes a problem and its parts, except what ``results`` still confirm.
         """
         results_by_check = {result.check.id: result for result in results}
@@ -145,14 +146,16 @@ class ProblemTracker:
             result = results_by_check.get(entry.problem.check)
             current = observed.get(problem_id)
             user = dismissal.actor if dismissal and _is_covered(entry.problem, dismissal) else None
+            if current is not None and result is not None and _is_demoted(entry.problem, current, result):
+                current = None
             is_seen = current is not None and result is not None and _is_conclusive(result, entry.problem, current)
-            if not is_seen and (user is not None or _has_expired(entry.problem, current, result, now_ms)):
+            is_deleted = result is None and has_all_checks
+            if is_deleted or (
+                not is_seen and (user is not None or _has_expired(entry.problem, current, result, now_ms))
+            ):
                 self._incidents.close(self._entries.pop(problem_id).problem, user or "", now_ms)
                 continue
-            if result is None and has_all_checks:
-                entry.problem = replace(entry.problem, resolved_at=now_ms)
-                has_ended = True
-            elif result is None or not _is_conclusive(result, entry.problem, current):
+            if result is None or not _is_conclusive(result, entry.problem, current):
                 has_ended = _mark_unconfirmed(entry, result, now_ms)
             else:
                 has_ended = self._observe(entry, current, result.check, now_ms)
@@ -225,7 +228,7 @@ class ProblemTracker:
         cause = self._find_cause(problem, caused_by)
         if problem.state == "pending":
             # Wait for a pending cause. Otherwise, one failure would be notified twice.
-            is_cause_pending = cause is not None and cause.state == "pending"
+            is_cause_pending = cause.state == "pending" if cause is not None else problem.id in result.postponed
             is_urgent = entry.is_flapping and not result.is_cause_undecided
             if is_cause_pending or not (is_urgent or self._has_lasted(problem.since or now_ms, check, now_ms)):
                 return
@@ -262,6 +265,11 @@ def _is_covered(problem: Problem, dismissal: DismissProblem) -> bool:
     return dismissal.problem in (problem.id, problem.caused_by) and dismissal.problem.startswith(f"{problem.check}:")
 
 
+def _is_demoted(known: Problem, observed: Problem, result: CheckResult) -> bool:
+    """Return whether a problem has become advice only because its rule was changed."""
+    return observed.severity == "advice" and known.severity != "advice" and result.is_forgotten(known)
+
+
 def _has_expired(problem: Problem, observed: Problem | None, result: CheckResult | None, now_ms: Ms) -> bool:
     if result is None:
         return False
@@ -269,16 +277,16 @@ def _has_expired(problem: Problem, observed: Problem | None, result: CheckResult
         return True
     if result.has_vanished(problem):
         return False
-    return observed is None and result.is_forgotten(problem) and result.would_report(problem.subject)
+    return observed is None and result.is_forgotten(problem) and result.would_report(problem.group_path)
 
 
 def _is_conclusive(result: CheckResult, known: Problem, observed: Problem | None) -> bool:
     """Return whether ``observed``, or its absence, can be taken as the current state of a known problem."""
     if observed is None:
-        is_covered = result.would_report(known.subject) and not result.is_unchecked(known)
+        is_covered = result.would_report(known.group_path) and not result.is_unchecked(known)
         return is_covered and not (result.hold_reason or result.has_vanished(known))
     has_improved = SEVERITIES.index(observed.severity) < SEVERITIES.index(known.severity)
-    is_partly_seen = result.is_partial and (not result.would_report(known.subject) or result.has_vanished(known))
+    is_partly_seen = result.is_partial and (not result.would_report(known.group_path) or result.has_vanished(known))
     return not ((result.hold_reason or is_partly_seen) and has_improved and known.state == "active")
 
 

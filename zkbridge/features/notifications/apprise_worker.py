@@ -1,14 +1,15 @@
 """Send one notification through Apprise. This runs in a separate process because Apprise uses 45 MB of memory.
 
-The process reads a JSON object with ``addresses`` and the result of `format_for_people` from stdin. ``addresses``
-is a list of Apprise URLs. If there is no title, the process only validates the URLs. It prints an object with
-``failed``, the indexes of the URLs that failed or are unsupported, and ``failure``, the fields of the last `Failure`
-or null. It never prints the URLs, because they contain credentials.
+The process reads a JSON object with ``addresses``, `Notification.reached` and the result of `format_for_people` from
+stdin. ``addresses`` is a list of Apprise URLs. Without a title, the process only validates them. It prints an object
+with ``failed``, the indexes of the URLs that failed or are unsupported, and ``failure``, the fields of the last
+`Failure` or null. It never prints the URLs, because they contain credentials.
 
 If the request has ``schema`` and ``parameters``, a URL with another scheme or parameter counts as unsupported.
 """
 
 import contextlib
+import hashlib
 import json
 import logging
 import re
@@ -17,13 +18,16 @@ import ssl
 import sys
 from collections.abc import Callable
 from functools import partial
-from typing import Any, get_args
+from typing import Any, cast, get_args
 from urllib.parse import unquote
 
 import apprise
 import requests
 from apprise.plugins import url_to_dict
+from apprise.plugins.email import NotifyEmail
+from apprise.plugins.mattermost import NotifyMattermost
 from apprise.plugins.pagerduty import NotifyPagerDuty
+from apprise.plugins.slack import NotifySlack
 from apprise.plugins.workflows import NotifyWorkflows
 
 from zkbridge import trust
@@ -75,23 +79,59 @@ def create_service(url: str, request: dict[str, Any]) -> Any:
     return apprise.Apprise.instantiate({"click": request.get("link"), **parsed, **options}, asset=asset)
 
 
+def escape_markdown(text: str, characters: str) -> str:
+    """Escape ``characters``, except in a URL. A URL from a znode does not match, because it has a zero-width space."""
+    pattern = rf"https?://\S+|([{re.escape(characters)}])"
+    return re.sub(pattern, lambda match: f"\\{match[1]}" if match[1] else match[0], text)
+
+
 def format_for_teams(body: str, link: str) -> str:
     """Convert text that ends with ``link`` to Markdown. Apprise's conversion would escape the link too."""
-    paragraphs = re.sub(r"[\\*_`\[\]]", r"\\\g<0>", body.removesuffix(link)).splitlines()
+    paragraphs = escape_markdown(body.removesuffix(link), "\\*_`[]").splitlines()
     return "\n\n".join([*paragraphs, f"[Open in Zooscope]({link})"] if link else paragraphs)
 
 
-def observe(owner: type, name: str, report: Callable[[Any], None]) -> None:
-    """Pass the result or the exception of each call of a method to ``report``."""
+def add_slack_fallback() -> None:
+    """Give Slack the text of its push notification, which is the attachment's ``fallback``. Apprise sends none."""
+    send = requests.Session.send
+
+    def send_with_fallback(session: requests.Session, request: requests.PreparedRequest, **options: Any) -> Any:
+        with contextlib.suppress(ValueError, LookupError):  # A user's own template has no title.
+            payload = json.loads(cast(bytes, request.body or b""))
+            payload["attachments"][0]["fallback"] = payload["attachments"][0]["title"]
+            request.prepare_body(data=None, files=None, json=payload)
+        return send(session, request, **options)
+
+    setattr(requests.Session, "send", send_with_fallback)  # noqa: B010
+
+
+def hash_address(address: str) -> str:
+    """The state is stored without a receiver's URL, and so without the addresses in it."""
+    return hashlib.sha256(address.encode()).hexdigest()[:16]
+
+
+def skip_recipients(mail: NotifyEmail, reached: set[str]) -> None:
+    """Address a mail only to those of its recipients that an earlier attempt has not reached."""
+    mail.targets = [target for target in mail.targets if hash_address(target[1]) not in reached]
+    mail.cc, mail.bcc = (
+        {item for item in copies if hash_address(item) not in reached} for copies in (mail.cc, mail.bcc)
+    )
+    if not mail.targets:
+        mail.targets = [(False, address) for address in sorted(mail.cc | mail.bcc)]
+        mail.cc, mail.bcc = set(), set()
+
+
+def observe(owner: type, name: str, report: Callable[..., None]) -> None:
+    """Pass the result or the exception of each call of a method to ``report``, followed by the call's arguments."""
     method = getattr(owner, name)
 
     def call(*arguments: Any, **options: Any) -> Any:
         try:
             result = method(*arguments, **options)
         except Exception as error:
-            report(error)
+            report(error, *arguments)
             raise
-        report(result)
+        report(result, *arguments)
         return result
 
     setattr(owner, name, call)
@@ -114,8 +154,9 @@ class Sender:
         self._bot = BOT_CODE_FIELDS.get(url.partition("://")[0].lower())
         self._failures: list[Failure] = []
         self._has_bot_failed = False
-        self._accepted_mail_count = 0
-        self._refused_mail_count = 0
+        # The recipients that the mail server has accepted, and those that it refuses permanently.
+        self._accepted: set[str] = set()
+        self._refused: set[str] = set()
         self._login_rejection: smtplib.SMTPAuthenticationError | None = None
         observe(smtplib.SMTP, "auth", self._note_auth)
         observe(requests.Session, "send", self._note_http)
@@ -125,50 +166,62 @@ class Sender:
             observe(owner, "do_handshake", self._note_handshake)
 
     def send(self, service: apprise.Apprise, request: dict[str, Any]) -> Failure | None:
-        body, body_format = request["body"], "text"
-        if isinstance(service[0], NotifyWorkflows):
+        plugin, title, body, body_format = service[0], request["title"], request["body"], "text"
+        if isinstance(plugin, NotifyWorkflows):
             body, body_format = format_for_teams(body, request["link"]), "markdown"
-        is_sent = service.notify(body, request["title"], request["type"], body_format=body_format)
-        if is_sent and not self._has_bot_failed:
+        elif isinstance(plugin, NotifyMattermost):  # It renders every message as Markdown. Links are already defused.
+            title, body = (escape_markdown(text, "\\*_`~|#>$") for text in (title, body))
+        elif isinstance(plugin, NotifySlack):
+            add_slack_fallback()
+        elif isinstance(plugin, NotifyEmail):
+            skip_recipients(plugin, set(request["reached"]))
+        is_sent = service.notify(body, title, request["type"], body_format=body_format)
+        missed = _list_recipients(plugin) - self._accepted if isinstance(plugin, NotifyEmail) else set()
+        if is_sent and not (self._has_bot_failed or missed):
             return None
         failure = self._failures[-1] if self._failures else UNCONFIRMED
-        if not self._accepted_mail_count:
+        if not (self._accepted or request["reached"]) or failure.outcome is Outcome.LOGIN_REJECTED:
             return failure
-        # Each recipient gets a mail of its own.
-        outcome = Outcome.PARTIAL if self._refused_mail_count == len(self._failures) else Outcome.UNKNOWN
-        return Failure(f"{failure.error} The other recipients got the message.", outcome)
+        reached = {*request["reached"], *map(hash_address, self._accepted | self._refused)}
+        error = f"{failure.error} The other recipients got the message."
+        return Failure(error, Outcome.PARTIAL, reached=tuple(sorted(reached)) if missed - self._refused else ())
 
-    def _note_handshake(self, result: object) -> None:
+    def _note_handshake(self, result: object, *arguments: object) -> None:
         if isinstance(result, ssl.SSLCertVerificationError):
             self._failures.append(failures.describe_connection_error(result))
 
-    def _note_auth(self, result: object) -> None:
+    def _note_auth(self, result: object, *arguments: object) -> None:
         if isinstance(result, smtplib.SMTPAuthenticationError):
             self._login_rejection = result
 
-    def _note_smtp(self, step: SmtpStep, result: Any) -> None:
+    def _note_smtp(self, step: SmtpStep, result: Any, *arguments: Any) -> None:
         # After a rejection, smtplib tries the next login method. Some servers have hung up by then.
         if step == "login" and isinstance(result, Exception):
             result = self._login_rejection or result
         if step == "sendmail" and isinstance(result, dict):
-            self._accepted_mail_count += 1
+            _, _, recipients, *_ = arguments
+            self._accepted |= set(recipients) - result.keys()
             result = result and smtplib.SMTPRecipientsRefused(result)  # These are the refused cc and bcc addresses.
         if isinstance(result, Exception):
             self._failures.append(failures.describe_smtp_error(step, result))
         if isinstance(result, smtplib.SMTPRecipientsRefused):
-            self._refused_mail_count += all(code >= 500 for code, _ in result.recipients.values())
+            self._refused |= {address for address, (code, _) in result.recipients.items() if code >= 500}
 
-    def _note_http(self, result: requests.Response | Exception) -> None:
+    def _note_http(self, result: requests.Response | Exception, *arguments: object) -> None:
         if isinstance(result, Exception):
             self._failures.append(_describe_request_error(result))
         elif result.status_code >= 300:
-            self._failures.append(failures.describe_status(result.status_code))
+            self._failures.append(failures.describe_status(result.status_code, result.headers.get("Retry-After", "")))
         elif self._bot is not None:
             service, field = self._bot
             with contextlib.suppress(ValueError, LookupError, TypeError):
                 if code := int(result.json()[field]):
                     self._failures.append(failures.describe_bot_code(service, code))
                     self._has_bot_failed = True
+
+
+def _list_recipients(mail: NotifyEmail) -> set[str]:
+    return {*(address for _, address in mail.targets), *mail.cc, *mail.bcc}
 
 
 def _describe_request_error(error: Exception) -> Failure:

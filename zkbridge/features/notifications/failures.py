@@ -6,6 +6,7 @@ a login or a password.
 
 from __future__ import annotations
 
+import contextlib
 import enum
 import errno
 import smtplib
@@ -13,6 +14,8 @@ import socket
 import ssl
 from collections.abc import Iterator
 from typing import Literal, NamedTuple
+
+import urllib3
 
 from zkbridge import trust
 
@@ -29,14 +32,24 @@ class Outcome(enum.StrEnum):
     LOGIN_REJECTED = enum.auto()
     """The mail server rejected the login. Frequent attempts can lock the account."""
     PARTIAL = enum.auto()
-    """It reached all recipients but those that the mail server refuses for good. A retry would only repeat it."""
+    """It reached some of the recipients. `Failure.reached` says whether to try the others again."""
+    REDIRECTED = enum.auto()
+    """The server may have acted on it before it redirected, so a retry may be a duplicate."""
 
 
 class Failure(NamedTuple):
-    """``error`` gives the cause and the remedy, in whole sentences."""
+    """Why a notification was not delivered.
+
+    Attributes:
+        error: The cause and the remedy, in whole sentences.
+        retry_after_seconds: How long the service has asked Zooscope to send nothing.
+        reached: Only if some recipients of a mail should be tried again: the others. See `Notification.reached`.
+    """
 
     error: str
     outcome: Outcome = Outcome.UNKNOWN
+    retry_after_seconds: float = 0
+    reached: tuple[str, ...] = ()
 
 
 SmtpStep = Literal["__init__", "starttls", "login", "sendmail"]
@@ -58,6 +71,10 @@ _HTTP_STATUSES = {
 }
 # Request Timeout, Too Early, Too Many Requests and Service Unavailable. Other client errors are rejections.
 _TEMPORARY_HTTP_STATUSES = (408, 425, 429, 503)
+# Found and See Other, with which a server can answer a POST that it has processed.
+_REDIRECTS_AFTER_PROCESSING = (302, 303)
+# A wrong header must not hold back every alert for days.
+MAX_RETRY_AFTER_SECONDS = 3_600
 
 # The codes that the custom bots of these services return with HTTP 200.
 _RATE_LIMIT_CODES = {("DingTalk", 130101), ("DingTalk", 410100), ("Feishu", 11232)}
@@ -73,11 +90,11 @@ _SMTP_LOGIN_OR_TLS_REQUIRED = 530
 _SMTP_ENCRYPTION_REQUIRED = 538
 
 
-def describe_status(status: int) -> Failure:
-    """Describe an HTTP status other than 2xx."""
+def describe_status(status: int, retry_after: str = "") -> Failure:
+    """Describe an HTTP status other than 2xx. ``retry_after`` is the header of that name: seconds, or a date."""
     if status < 400:
         cause, remedy = "redirects to another URL", "Use that URL, because redirects are not followed."
-        outcome = Outcome.UNSENT
+        outcome = Outcome.REDIRECTED if status in _REDIRECTS_AFTER_PROCESSING else Outcome.UNSENT
     elif status < 500:
         cause, remedy = "rejected the request", "Check the URL or key, and that you chose the right service."
         outcome = Outcome.REJECTED
@@ -86,7 +103,10 @@ def describe_status(status: int) -> Failure:
         outcome = Outcome.UNKNOWN
     cause, remedy = _HTTP_STATUSES.get(status, (cause, remedy))
     outcome = Outcome.UNSENT if status in _TEMPORARY_HTTP_STATUSES else outcome
-    return Failure(f"The server {cause} (HTTP {status}). {remedy}", outcome)
+    delay_seconds = 0.0
+    with contextlib.suppress(urllib3.exceptions.InvalidHeader, ValueError, OverflowError):
+        delay_seconds = min(urllib3.Retry().parse_retry_after(retry_after), MAX_RETRY_AFTER_SECONDS)
+    return Failure(f"The server {cause} (HTTP {status}). {remedy}", outcome, delay_seconds)
 
 
 def describe_proxy_status(status: int) -> Failure:
@@ -153,7 +173,9 @@ def describe_smtp_error(step: SmtpStep, error: Exception) -> Failure:
 
 def _describe_smtp_response(step: SmtpStep, error: smtplib.SMTPResponseException) -> Failure:
     code = error.smtp_code
-    if isinstance(error, smtplib.SMTPAuthenticationError) and code != _SMTP_ENCRYPTION_REQUIRED:
+    if isinstance(error, smtplib.SMTPAuthenticationError):
+        if code < 500 or code == _SMTP_ENCRYPTION_REQUIRED:  # 454 means that the server cannot check logins now.
+            return _describe_smtp_reply(code, "cannot check the login", "")
         remedy = "Check the username and the password. The account may need an app password, or SMTP turned on."
         return Failure(f"The mail server rejected the login ({code}). {remedy}", Outcome.LOGIN_REJECTED)
     if isinstance(error, smtplib.SMTPSenderRefused):

@@ -67,9 +67,12 @@ class Notification(msgspec.Struct, frozen=True, kw_only=True):
             group or a test.
         text: The text that a user added to the rule or the route. Unlike ``message``, it is trusted.
         is_occurrence: Whether it reports something that happened, rather than a condition.
+        registry: See `Problem.registry`. Erasure needs it.
         subject_name: What a group calls the subject.
         further_names: The first subjects of the ``omitted`` problems.
         sent_key: The key by which the receiver knows the alert, if that is not the one that `derive_key` gives.
+        reached: Set while a mail is still owed to some recipients: the hashes of the addresses that have accepted it,
+            or that the mail server refuses permanently.
     """
 
     id: str
@@ -90,10 +93,12 @@ class Notification(msgspec.Struct, frozen=True, kw_only=True):
     problem: str = ""
     text: str = ""
     application: str = ""
+    registry: str = ""
     is_occurrence: bool = False
     subject_name: str = ""
     further_names: tuple[str, ...] = ()
     sent_key: str = ""
+    reached: tuple[str, ...] = ()
 
     @property
     def key(self) -> str:
@@ -143,6 +148,7 @@ def build_notification(problem: Problem, text: str, cluster: str, public_url: st
         problem=problem.id,
         text=abbreviate(text, MAX_TEXT_LENGTH),
         application=abbreviate(mask_secrets(problem.application), MAX_APPLICATION_CHARS),
+        registry=problem.registry,
         is_occurrence=problem.is_occurrence,
         subject_name=abbreviate(
             escape_invisible(mask_secrets(problem.subject_name) or subject), MAX_SUBJECT_NAME_CHARS
@@ -187,6 +193,7 @@ def build_resolution(firing: Notification, reason: str, now_ms: Ms) -> Notificat
         evidence="",
         remedy="",
         text="",
+        reached=(),
     )
 
 
@@ -210,7 +217,16 @@ def build_test_notification(
 
 def format_for_webhook(notification: Notification) -> dict[str, Any]:
     payload = msgspec.structs.asdict(notification)
-    for name in ("problem", "application", "is_occurrence", "subject_name", "further_names", "sent_key"):
+    for name in (
+        "problem",
+        "application",
+        "registry",
+        "is_occurrence",
+        "subject_name",
+        "further_names",
+        "sent_key",
+        "reached",
+    ):
         del payload[name]
     payload["key"] = notification.key
     payload["message"] = " ".join(

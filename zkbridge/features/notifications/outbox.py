@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import itertools
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Container, Mapping
 from typing import Literal
 
@@ -24,6 +24,7 @@ from zkbridge.features.notifications.failures import Failure, Outcome
 from zkbridge.features.notifications.further_failures import FurtherFailures
 from zkbridge.features.notifications.messages import (
     GROUP_PREFIX,
+    MAX_FURTHER_NAMES,
     Notification,
     build_group_notification,
     build_resolution,
@@ -51,6 +52,8 @@ INITIAL_RETRY_DELAY_SECONDS = 1.0
 MAX_RETRY_DELAY_SECONDS = 60.0
 # After a rejected login, nothing but a test is sent for this long, because frequent attempts can lock the account.
 LOGIN_RETRY_DELAY_SECONDS = 300.0
+# A receiver that answers with a redirect may have acted on each attempt.
+MAX_REDIRECTED_ATTEMPTS = 3
 
 # Resolutions outlive their problems, so these limits bound what a broken receiver can accumulate.
 MAX_WAITING_RESOLUTIONS = 1_000
@@ -67,11 +70,13 @@ class AlertMember(msgspec.Struct, frozen=True):
         is_sent: Whether the receiver has accepted a notification that includes the problem.
         eased_at: Since when the problem has been over, or less severe than the alert.
         resolved_at: When its condition cleared, if it is over.
+        is_named: Whether the notification that the receiver has accepted names the problem, rather than counts it.
     """
 
     is_sent: bool = False
     eased_at: Ms | None = None
     resolved_at: Ms | None = None
+    is_named: bool = False
 
 
 class Alert(msgspec.Struct, frozen=True):
@@ -84,10 +89,11 @@ class Alert(msgspec.Struct, frozen=True):
             long as it is at least that severe. A warning therefore stays open while its problem is critical.
         sender: Which bridge may have sent ``firing``. A bridge resolves its own alerts even on standby.
         resolution: Set once there are no members. The alert is forgotten when this has been delivered.
-        rejections: How often in a row the receiver has rejected the content. Other alerts are tried first.
+        rejections: How often in a row the receiver has rejected the content, or one of its recipients.
         is_firing_owed: Whether ``firing`` must be delivered even after the problem has ended. A condition that is over
             needs no attention, but something that has happened, such as a write, still does.
         has_unresolved: Whether a member has left without a recovery. A group then does not end as resolved.
+        is_outdated: Whether ``firing`` names a member that has left the group since.
     """
 
     firing: Notification
@@ -97,6 +103,7 @@ class Alert(msgspec.Struct, frozen=True):
     rejections: int = 0
     is_firing_owed: bool = False
     has_unresolved: bool = False
+    is_outdated: bool = False
 
     def adopt(self, notification: Notification) -> Notification:
         """Return a later notification under this alert's key."""
@@ -132,7 +139,11 @@ class Outbox:
         self._is_standby = True  # The first evaluation tells.
         self._wake = asyncio.Event()
         self._delivery = Delivery("unknown")
-        self._next_login_at = 0.0  # On the event loop's clock.
+        # Until when nothing is sent, after a rejected login or a ``Retry-After``. This is on the event loop's clock.
+        self._paused_until = 0.0
+        # By `Notification.id`, how often each due notification has failed, and how often with a redirect.
+        self._attempts: Counter[str] = Counter()
+        self._redirects: Counter[str] = Counter()
 
     @property
     def delivery(self) -> Delivery:
@@ -202,11 +213,12 @@ class Outbox:
             self._wake.clear()
             if not self._list_due():
                 await self._wake.wait()
-            elif (delay_seconds := self._next_login_at - asyncio.get_running_loop().time()) > 0:
+            elif (delay_seconds := self._paused_until - asyncio.get_running_loop().time()) > 0:
                 await self._wait(delay_seconds)
             elif await self.deliver_next(clock()):
                 backoff.reset()
-            else:
+            elif all(item.id in self._attempts for item in self._list_due().values()):
+                # Each notification gets its first attempt at once, so that one that fails holds up no other.
                 await self._wait(add_jitter(backoff.fail()))
 
     async def _wait(self, seconds: float) -> None:
@@ -225,37 +237,57 @@ class Outbox:
         self.changed.send()
 
     async def deliver_next(self, now_ms: Ms) -> bool:
-        """Try once to deliver the most urgent notification, and return whether that succeeded. One must be due."""
+        """Try once to deliver the most urgent notification, and return whether that finished it. One must be due."""
         due = self._list_due()
+        due_ids = {item.id for item in due.values()}
+        for counts in (self._attempts, self._redirects):
+            for notification_id in counts.keys() - due_ids:
+                del counts[notification_id]
         name = min(
-            due, key=lambda key: (self.alerts[key].rejections, due[key].state != "firing", -_rank(due[key].severity))
+            due, key=lambda key: (self._attempts[due[key].id], due[key].state != "firing", -_rank(due[key].severity))
         )
         notification = due[name]
         alert = self.alerts[name]
-        sent = {item.problem: self._problems[item.problem] for item in self._list_wanted(alert)}
+        is_retry = bool(notification.reached)  # It has the content of its first attempt.
+        sent = {item.problem: self._problems[item.problem] for item in self._list_wanted(alert) if not is_retry}
+        named = {item.problem for item in self._sort_members(alert)[: 1 + MAX_FURTHER_NAMES]}
         is_announced = alert.sender == "this" and any(member.is_sent for member in alert.members.values())
         if notification.state == "firing" and not is_announced:
             # Even an attempt that fails may have opened the alert.
             self.alerts[name] = replace(alert, firing=notification, sender="this")
             self.changed.send()
-        outcome = _get_outcome(await self._send(notification, now_ms))
-        is_delivered = outcome in (None, Outcome.PARTIAL)
+        result = await self._send(notification, now_ms)
+        outcome = _get_outcome(result)
+        self._attempts[notification.id] += 1
+        self._redirects[notification.id] += outcome is Outcome.REDIRECTED
+        is_delivered = outcome in (None, Outcome.PARTIAL) or self._redirects[notification.id] >= MAX_REDIRECTED_ATTEMPTS
+        notification = replace(notification, reached=result.reached if isinstance(result, Failure) else ())
         # Problems may have begun or ended in the meantime.
         if (current := self.alerts.get(name)) is None:
             pass
         elif not is_delivered:
             self.alerts[name] = replace(current, rejections=current.rejections + (outcome is Outcome.REJECTED))
+        elif notification.state == "firing" and is_retry:
+            self.alerts[name] = replace(current, firing=notification)
         elif notification.state == "firing":
-            members = {key: replace(old, is_sent=old.is_sent or key in sent) for key, old in current.members.items()}
+            members = {
+                key: replace(old, is_sent=old.is_sent or key in sent, is_named=key in named)
+                for key, old in current.members.items()
+            }
             for key in sent.keys() & self._failures.keys():
                 self._failures[key].record_delivery(sent[key], now_ms)
             self.alerts[name] = replace(
-                current, firing=notification, members=members, rejections=0, is_firing_owed=False
+                current, firing=notification, members=members, rejections=0, is_firing_owed=False, is_outdated=False
             )
+        elif not current.members and notification.reached:
+            self.alerts[name] = replace(current, resolution=notification, rejections=current.rejections + 1)
         elif not current.members:
             del self.alerts[name]
         self.changed.send()
-        return is_delivered
+        is_finished = is_delivered and not notification.reached
+        if is_finished:
+            del self._attempts[notification.id], self._redirects[notification.id]
+        return is_finished
 
     async def send_test(self, notification: Notification, now_ms: Ms) -> Result:
         """Try once to deliver a test notification. If it may have arrived, its resolution follows like any other."""
@@ -270,11 +302,12 @@ class Outbox:
     async def _send(self, notification: Notification, now_ms: Ms) -> Result:
         result = await self.receiver.send(notification)
         self._delivery = record_attempt(self._delivery, self.receiver.name, result, now_ms)
-        outcome = _get_outcome(result)
-        if outcome is Outcome.LOGIN_REJECTED:
-            self._next_login_at = asyncio.get_running_loop().time() + LOGIN_RETRY_DELAY_SECONDS
-        elif outcome in (None, Outcome.PARTIAL):
-            self._next_login_at = 0.0
+        if not isinstance(result, Failure) or result.outcome is Outcome.PARTIAL:
+            self._paused_until = 0.0
+        elif result.outcome is Outcome.LOGIN_REJECTED:
+            self._paused_until = asyncio.get_running_loop().time() + LOGIN_RETRY_DELAY_SECONDS
+        elif result.retry_after_seconds:
+            self._paused_until = asyncio.get_running_loop().time() + result.retry_after_seconds
         return result
 
     def _observe_failures(self, now_ms: Ms) -> None:
@@ -298,14 +331,16 @@ class Outbox:
             if problem is None and member.resolved_at is None:  # It was closed, which is sent at once.
                 continue
             if problem is not None and problem.state == "resolved":
-                member = AlertMember(member.is_sent, member.eased_at or now_ms, problem.resolved_at or now_ms)
+                member = replace(member, eased_at=member.eased_at or now_ms, resolved_at=problem.resolved_at or now_ms)
             elif problem is not None and _rank(problem.severity) < _rank(alert.firing.severity):
-                member = AlertMember(member.is_sent, member.eased_at or now_ms)
+                member = replace(member, eased_at=member.eased_at or now_ms, resolved_at=None)
             elif problem is not None:
                 if alert.sender == "none" and (problem.silence or problem.caused_by):
                     return None  # Any other members are opened again.
-                # The end of a silence is a reminder. On standby, there is no telling what the sender has delivered.
-                member = AlertMember(member.is_sent and not (problem.silence or self._is_standby))
+                # A silenced problem counts as unsent, so that it is sent again if it outlasts its silence. So does any
+                # problem on a standby bridge, which cannot know what the sender delivered before a takeover.
+                is_sent = member.is_sent and not (problem.silence or self._is_standby)
+                member = AlertMember(is_sent, is_named=member.is_named)
             if member.eased_at is None or now_ms - member.eased_at < keep_ms or (keep_ms and key in pending):
                 members[key] = member
             elif member.resolved_at is not None:
@@ -314,12 +349,15 @@ class Outbox:
                 lower_ranks.append(_rank(problem.severity))
         has_unresolved = alert.has_unresolved or len(members) + len(recoveries) < len(alert.members)
         if members:
-            return replace(alert, members=members, has_unresolved=has_unresolved)
+            is_outdated = alert.is_outdated or any(
+                old.is_named for key, old in alert.members.items() if key not in members
+            )
+            return replace(alert, members=members, has_unresolved=has_unresolved, is_outdated=is_outdated)
         recovered_at = None if has_unresolved else max(recoveries)
         remaining = SEVERITIES[max(lower_ranks)] if lower_ranks else None
         reason = describe_end(alert.firing, recovered_at, remaining)
         resolution = build_resolution(alert.firing, reason, now_ms)
-        return replace(alert, members={}, resolution=resolution, rejections=0, has_unresolved=False)
+        return replace(alert, members={}, resolution=resolution, rejections=0, has_unresolved=False, is_outdated=False)
 
     def _open_alerts(self, now_ms: Ms) -> None:
         """Make each wanted problem a member of an alert, unless it is still in one that is at least as severe."""
@@ -383,17 +421,23 @@ class Outbox:
     def _get_due(self, alert: Alert) -> Notification | None:
         if self._is_standby:
             return alert.resolution if alert.sender == "this" else None
-        members = self._list_wanted(alert)
-        unsent = {item.problem for item in members if self._has_news(item.problem, alert)}
-        if not unsent:
+        members = self._sort_members(alert)
+        if not members:
             return alert.firing if alert.resolution and alert.is_firing_owed else alert.resolution
+        retry = alert.firing if alert.firing.reached else None
+        if not (alert.is_outdated or self._has_news(members[0].problem, alert)):
+            return retry
         firing = members[0]
         if alert.firing.problem.startswith(GROUP_PREFIX):
             is_announced = any(member.is_sent for member in alert.members.values())
             if is_announced and self._now_ms - alert.firing.at < GROUP_UPDATE_INTERVAL_MS:
-                return None
-            firing = build_group_notification(sorted(members, key=lambda item: item.problem not in unsent))
+                return retry
+            firing = build_group_notification(members)
         return alert.adopt(firing)
+
+    def _sort_members(self, alert: Alert) -> list[Notification]:
+        """Return the result of `_list_wanted`, with the members whose state has not been sent first."""
+        return sorted(self._list_wanted(alert), key=lambda item: not self._has_news(item.problem, alert))
 
     def _list_wanted(self, alert: Alert) -> list[Notification]:
         """Return the notifications of the members that may be sent now, and that have the alert's severity."""

@@ -21,6 +21,7 @@ from typing import NamedTuple, Protocol
 from urllib.parse import unquote, urlsplit
 
 import aiohttp
+import msgspec
 from msgspec.structs import replace
 
 from zkbridge import ipc, trust
@@ -36,6 +37,9 @@ WEBHOOK_TIMEOUT_SECONDS = 5.0
 
 # The timeout is long because Apprise must load its plugins first, and a mail server can be slow.
 APPRISE_TIMEOUT_SECONDS = 60.0
+
+# DingTalk blocks a bot for ten minutes if it sends more than 20 messages in one minute.
+DINGTALK_INTERVAL_SECONDS = 3.2
 
 WORKER_COMMAND = (sys.executable, "-P", str(Path(__file__).with_name("apprise_worker.py")))
 
@@ -136,7 +140,9 @@ async def _send_request(method: str, url: str, body: object) -> Failure | int:
             aiohttp.ClientSession(connector=connector, timeout=timeout, headers=headers, trust_env=True) as session,
             session.request(method, url, json=body, allow_redirects=False) as response,
         ):
-            return response.status if 200 <= response.status < 300 else failures.describe_status(response.status)
+            if 200 <= response.status < 300:
+                return response.status
+            return failures.describe_status(response.status, response.headers.get("Retry-After", ""))
     except aiohttp.ClientHttpProxyError as error:
         return failures.describe_proxy_status(error.status)
     except aiohttp.ClientProxyConnectionError:
@@ -152,16 +158,29 @@ def _create_ssl_context() -> ssl.SSLContext:
     return trust.configure(ssl.create_default_context())
 
 
-@dataclass(frozen=True)
+@dataclass
 class AppriseReceiver:
     """Send notifications to an Apprise URL, each in a new process."""
 
     url: str = field(repr=False)
     name: str
     cluster_title: str = ""
+    _lock: asyncio.Lock = field(default_factory=asyncio.Lock, init=False, compare=False, repr=False)
+    _next_send_at: float = field(default=0.0, init=False, compare=False, repr=False)
 
     async def send(self, notification: Notification) -> Failure | None:
-        request = {"addresses": [self.url], **format_for_people(notification, self.cluster_title)}
+        if _get_scheme(self.url) != "dingtalk":
+            return await self._run_worker(notification)
+        loop = asyncio.get_running_loop()
+        async with self._lock:
+            await asyncio.sleep(self._next_send_at - loop.time())
+            result = await self._run_worker(notification)
+            self._next_send_at = loop.time() + DINGTALK_INTERVAL_SECONDS
+            return result
+
+    async def _run_worker(self, notification: Notification) -> Failure | None:
+        content = format_for_people(notification, self.cluster_title)
+        request = {"addresses": [self.url], "reached": notification.reached, **content}
         try:
             process = await asyncio.create_subprocess_exec(
                 *WORKER_COMMAND,
@@ -184,10 +203,7 @@ class AppriseReceiver:
             if process.returncode is None:
                 process.kill()
                 await process.wait()
-        if result["failure"] is None:
-            return None
-        error, outcome = result["failure"]
-        return Failure(error, Outcome(outcome))
+        return None if result["failure"] is None else msgspec.convert(result["failure"], Failure)
 
 
 class InvalidUrlError(ValueError):
@@ -223,7 +239,7 @@ def ignore_netrc() -> None:
 
 
 def may_have_arrived(result: Result) -> bool:
-    return not isinstance(result, Failure) or result.outcome in (Outcome.PARTIAL, Outcome.UNKNOWN)
+    return not isinstance(result, Failure) or result.outcome in (Outcome.PARTIAL, Outcome.UNKNOWN, Outcome.REDIRECTED)
 
 
 def _get_scheme(url: str) -> str:

@@ -81,6 +81,7 @@ class GroupsTopic:
                 context.inputs.session,
                 applications.groups_changed,
                 applications.history.changed,
+                applications.detector.ledger.changed,
                 names.managed_changed,
                 ended.changed,
                 self._doubts_changed,
@@ -110,7 +111,7 @@ class GroupsTopic:
 
     def _on_problems(self, problems: Sequence[Problem], now_ms: Ms) -> None:
         paths = (
-            problem.subject for problem in problems if problem.check == APPLICATION.id and problem.unconfirmed_since
+            problem.group_path for problem in problems if problem.check == APPLICATION.id and problem.unconfirmed_since
         )
         doubts = _Doubts(self._data_loss.may_have_restored_sessions, frozenset(paths))
         if doubts != self._doubts:

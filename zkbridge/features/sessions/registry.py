@@ -44,7 +44,7 @@ _HEARTBEAT_GRACE_MS = 500.0
 # Even a cheap list from ``cons`` gets this old, so it counts as current for any timeout.
 _MIN_OLD_LIST_AGE_MS = 2_500.0
 
-_NEEDS_STREAM = "Only the transaction stream (`--learner`) tells for certain."
+_NEEDS_STREAM = "Only the transaction stream, which the cluster's `learner` setting enables, tells for certain."
 
 
 class RequestRate(msgspec.Struct):

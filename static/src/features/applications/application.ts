@@ -134,7 +134,7 @@ export function renderStatusMessage(view: ViewState, group: Group): TemplateResu
     ? html`<b>${renderTruncatedSentence(group.message_subject)}</b> ${description}`
     : description;
   const problemsHtml = problems ? renderTruncatedSentence(problems) : nothing;
-  const prefix = getStalePrefix(view);
+  const prefix = group.description || group.message_subject || problems ? getStalePrefix(view) : "";
   if (group.state === "critical") return html`${prefix}<b class="is-critical">${summaryHtml} ${problemsHtml}</b>`;
   return html`${prefix}${summaryHtml} ${problems ? html`<b>${problemsHtml}</b>` : nothing}`;
 }

@@ -52,11 +52,15 @@ export function buildRows(
 /** Collapses the applications of each large layout into one row. Applications with problems keep their own rows. */
 function collapseByLayout(groups: readonly Group[], expandedLayouts: readonly string[]): ApplicationRow[] {
   const collapsibleByLayout = new Map<string, Group[]>(groups.map(({ layout }) => [layout, []]));
-  for (const group of groups) if (!needsAttention(group)) collapsibleByLayout.get(group.layout)!.push(group);
+  // The processes in Dubbo's registry are also the instances of its services, so one row must not add them up.
+  const layoutsOfServices = new Set(groups.filter((group) => group.is_service).map(({ layout }) => layout));
+  const hasOwnRow = (group: Group) =>
+    needsAttention(group) || (layoutsOfServices.has(group.layout) && !group.is_service);
+  for (const group of groups) if (!hasOwnRow(group)) collapsibleByLayout.get(group.layout)!.push(group);
   return groups.flatMap((group): ApplicationRow[] => {
     const { layout } = group;
     const collapsible = collapsibleByLayout.get(layout)!;
-    if (needsAttention(group) || collapsible.length <= MAX_ROWS_PER_LAYOUT) return [toRow(group)];
+    if (hasOwnRow(group) || collapsible.length <= MAX_ROWS_PER_LAYOUT) return [toRow(group)];
     // The layout's row takes the place of its first collapsed application.
     if (group !== collapsible[0]) return [];
     const isExpanded = expandedLayouts.includes(layout);

@@ -8,6 +8,7 @@ import { clusterUrl } from "../../api/urls";
 import { escapeInvisible, renderMessage } from "../../format/names";
 import { pluralize } from "../../format/numbers";
 import { formatAge, formatDuration, formatPointInTime, formatTimestamp } from "../../format/times";
+import { LEARNER_ADVICE } from "../../live/cluster_status";
 import type { Event, Incident, Problem } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
 import { IntervalController } from "../../ui/clock";
@@ -23,6 +24,8 @@ import { renderSilenceButton } from "./silences";
 const REFRESH_INTERVAL_MS = 5_000;
 /** Events this close to an incident are listed with it. The report has more distant ones too, which are collapsed. */
 const EVENT_MARGIN_MS = 10_000;
+
+const UNKNOWN_CAUSE_NOTE = `The transaction stream would show whether a member crashed or was stopped. ${LEARNER_ADVICE}`;
 
 /** Renders a list item that links to each incident. */
 export function renderIncidentItems(host: AppComponent, incidents: readonly Incident[]): unknown {
@@ -121,6 +124,9 @@ export class IncidentPage extends AppComponent {
     const earlier = events.filter(({ at }) => at < incident.since - EVENT_MARGIN_MS);
     const later = events.filter(({ at, earliest = at }) => earliest > (incident.until ?? Infinity) + EVENT_MARGIN_MS);
     const during = events.filter((event) => !earlier.includes(event) && !later.includes(event));
+    const hasDepartures = problem.check === "application" || events.some(({ kind }) => kind === "member-left");
+    const hasCause = events.some(({ kind, detail }) => kind === "member-left" && detail);
+    const lacksCause = hasDepartures && !hasCause && !this.view.status?.has_learner;
     const relatedItems = related.map(
       (other) => html`<li><p>${renderStatusLabel(other.severity)} ${renderMessage(other.message)}</p></li>`,
     );
@@ -130,6 +136,7 @@ export class IncidentPage extends AppComponent {
           ${this.renderCollapsedEvents(earlier, "earlier event")} ${renderEvents(this, during)}
           ${this.renderCollapsedEvents(later, "later event")}
           ${hasMoreEvents ? html`<p class="health-note">Some events are omitted.</p>` : nothing}
+          ${lacksCause ? html`<p class="health-note">${renderMessage(UNKNOWN_CAUSE_NOTE)}</p>` : nothing}
         </section>
         <div>
           ${renderExplanation(problem)}

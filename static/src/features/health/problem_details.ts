@@ -26,7 +26,7 @@ import { renderRecoverButton } from "../actions";
 import { DismissDialog } from "./dismiss_dialog";
 import { renderAlertButton, suggestServiceRule } from "./rule_actions";
 import { renderSnippet } from "../../ui/snippet";
-import { getDisplayedSeverity, INCIDENT_PARAM, renderStateTags, renderStatusLabel } from "./problems";
+import { getDisplayedSeverity, getGroupPath, INCIDENT_PARAM, renderStateTags, renderStatusLabel } from "./problems";
 import { describeScope, formatSilenceTime, renderSilenceButton } from "./silences";
 import "./trend_chart.css";
 import "./problem_details.css";
@@ -283,7 +283,7 @@ export class ProblemDetails extends AppComponent {
 
   private renderSubjectButton(): unknown {
     const { subject_kind: kind, closes_at: closesAt } = this.problem;
-    if (kind === "zooscope" || (closesAt && !this.view.groups?.groups[this.problem.subject])) return nothing;
+    if (kind === "zooscope" || (closesAt && !this.view.groups?.groups[getGroupPath(this.problem)])) return nothing;
     const label = kind === "ensemble" ? "Open servers" : `Open ${kind}`;
     return html`<button type="button" class="btn-small" @click=${this.openSubject}>${label}</button>`;
   }
@@ -307,7 +307,7 @@ export class ProblemDetails extends AppComponent {
     const { subject_kind: kind, subject } = this.problem;
     const { navigation } = this.services;
     if (kind === "session") return navigation.showSession(subject);
-    if (kind === "application") return openTarget(this, { group: subject });
+    if (kind === "application") return openTarget(this, { group: getGroupPath(this.problem) });
     if (kind === "znode")
       return this.view.dispatch({ type: "navigate", page: "znodes", selection: { kind, path: subject } });
     openTarget(this, { page: "servers" });

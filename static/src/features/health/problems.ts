@@ -117,10 +117,15 @@ export function renderProblemMarker(view: ViewState, kind: Problem["subject_kind
   </small>`;
 }
 
+/** Returns the subject, or for a Dubbo application, the registry whose page shows it. */
+export function getGroupPath({ registry, subject }: Problem): string {
+  return registry || subject;
+}
+
 function getSubjectProblems(view: ViewState, kind: Problem["subject_kind"], subject: string): Problem[] {
   return getReports(view)
     .flatMap(({ problems = [], advice = [] }) => [...problems, ...advice])
-    .filter((problem) => problem.subject_kind === kind && problem.subject === subject);
+    .filter((problem) => problem.subject_kind === kind && getGroupPath(problem) === subject);
 }
 
 /** Shows the cluster's status and its summary. `note` goes below them, and `action` next to the link. */

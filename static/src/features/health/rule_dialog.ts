@@ -225,8 +225,21 @@ export class RuleDialog extends Dialog {
       : note("unknown", "This release does not know the rule’s kind or settings, so it can only delete the rule.");
     const content = html`<h2 id="dialog-title">${escapeInvisible(this.heading)}</h2>
       <div class="rules-reach">${this.kindForm ? this.renderReach() : nothing}</div>
-      ${fields} ${this.isPrepared ? nothing : this.renderActions()}`;
+      ${this.renderDubboNote()} ${fields} ${this.isPrepared ? nothing : this.renderActions()}`;
     return this.form.render(content, { label: "Save rule" });
+  }
+
+  private renderDubboNote(): unknown {
+    const { kind, path = "" } = this.draft;
+    // A service's group is gone once ZooKeeper has removed its container, but its problem remains.
+    const problem = this.view.store.value("health")?.problems?.find(({ subject }) => subject === path);
+    const isDubbo =
+      this.view.groups?.groups[String(path)]?.layout === "Dubbo" || problem?.application?.startsWith("Dubbo at ");
+    if (kind !== "members" || !isDubbo) return nothing;
+    const text =
+      "Zooscope already pages when a Dubbo application loses its last provider while it has consumers. " +
+      "With this rule, such an outage is sent twice.";
+    return note("plain", text);
   }
 
   private renderFields(kindForm: RuleForm): TemplateResult {

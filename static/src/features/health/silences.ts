@@ -108,7 +108,7 @@ export class SilenceDialog extends Dialog {
         label: "Subject",
         value: this.subject,
         placeholder: "All subjects",
-        hint: "A server ID, a session ID, or a path with its descendants.",
+        hint: "A server, a session ID, an application's name, or a path with its descendants.",
         onInput: (value) => (this.subject = value),
       }),
       textField({
@@ -160,6 +160,7 @@ export function renderSilences(host: AppComponent): TemplateResult {
       startsAt > now ? `Scheduled from ${formatSilenceTime(startsAt)} to ${end}.` : `Active until ${end}.`,
       severity !== "critical" && `Highest severity: ${severity}.`,
       members?.length && `Members: ${escapeInvisible(members.join(", "))}.`,
+      silence.coverage,
     ];
     return html`<li>
       <p class="health-item-header">

@@ -107,7 +107,7 @@ export function renderRowToggle(
 }
 
 /** Says in one line that the data is incomplete. The reason, `detail`, is folded. */
-export function renderMissingDataNotice(message: string, detail?: string): TemplateResult {
+export function renderMissingDataNotice(message: string, detail?: unknown): TemplateResult {
   if (!detail) return html`<p class="sessions-missing">${message}</p>`;
   return html`<details class="sessions-missing">
     <summary>${message}</summary>

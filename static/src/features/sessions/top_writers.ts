@@ -2,11 +2,12 @@ import { Task } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
 import type { RecordedChange, SessionActivity, SessionActivityDetail, SessionActivityList } from "../../api/endpoints";
-import { escapeInvisible, renderZnodePath } from "../../format/names";
+import { escapeInvisible, renderMessage, renderZnodePath } from "../../format/names";
 import { formatCount, formatRate, pluralize } from "../../format/numbers";
 import { ROOT } from "../../format/paths";
 import { capitalize } from "../../format/text";
 import { formatDuration, formatPointInTime, formatTimeAgo } from "../../format/times";
+import { LEARNER_ADVICE } from "../../live/cluster_status";
 import type { ErrorInfo } from "../../live/protocol";
 import { formatChangeTime } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
@@ -159,8 +160,7 @@ function renderUnattributedWrites(writers: SessionActivityList, hasLearner: bool
   const share = unknown === writes ? total : `${formatCount(unknown)} of ${total}`;
   const reason = hasLearner
     ? "Zooscope missed these transactions and detected the changes later."
-    : "In watch mode, only the owners of ephemeral znodes are known. " +
-      "Start Zooscope with --learner to attribute all writes.";
+    : renderMessage(`Without the transaction stream, only the owners of ephemeral znodes are known. ${LEARNER_ADVICE}`);
   return renderMissingDataNotice(`The session is unknown for ${share} in this time range.`, reason);
 }
 

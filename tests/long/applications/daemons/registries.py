@@ -18,7 +18,7 @@ class Dubbo(Cluster):
     client_roles = ("consumer",)
     register_mode = "all"
 
-    def start(self, member: Member) -> None:
+    def start(self, member: Member, *options: str) -> None:
         # Dubbo refuses to register a loopback address, but accepts a name that resolves to one.
         self.write(member, "hosts", f"127.0.0.1 localhost {' '.join(map(str, self.members))}\n")
         self.start_java(
@@ -26,6 +26,7 @@ class Dubbo(Cluster):
             "-Djdk.net.hosts.file=hosts",
             f"-Ddubbo.application.register-mode={self.register_mode}",
             "-Ddubbo.application.qos-enable=false",
+            *options,
             self.source.removesuffix(".java"),
             f"zookeeper://{self.hosts}?session={SESSION_TIMEOUT_MS}&timeout=60000",
             member.role,

@@ -8,6 +8,7 @@ from pathlib import Path
 import msgspec
 
 from tests.unit.zkbridge.features.health.fake_monitor import OUTAGE, make_problem
+from zkbridge.features.applications.ledger import Entry, State
 from zkbridge.features.ensemble.time_series import Row
 from zkbridge.features.notifications.messages import build_notification
 from zkbridge.features.notifications.outbox import Alert, AlertMember
@@ -24,6 +25,9 @@ def test_mixed_records_lose_only_the_hidden_part(tmp_path: Path) -> None:
     records = {
         ("incidents", "outage"): Incident("outage", 1, outage, related=[secret, public]),
         ("charts-10m", "row"): Row(1, (("path_reads", "/secret"), ("latency", "1")), "5 7"),
+        ("absences", "application:/kafka"): {"": Entry(State.REPORTED)},
+        ("absences", "application:/secret/kafka"): {"": Entry(State.REPORTED)},
+        ("problems", "dubbo"): msgspec.structs.replace(public, subject_kind="application", registry="/"),
         ("silences", "maintenance"): maintenance,
         ("silences", "secret"): Silence("Known", "ada", 9, subject="/secret/key"),
         ("notified-pager", "alert"): Alert(build_notification(secret, "", "prod", "", 1), {secret.id: AlertMember()}),
@@ -34,7 +38,7 @@ def test_mixed_records_lose_only_the_hidden_part(tmp_path: Path) -> None:
         erasure.erase(connection, ["/secret"], 5)
         kept = dict(connection.execute("SELECT key, value FROM records WHERE collection <> 'events'"))
 
-    assert kept.keys() == {"outage", "row", "maintenance", "alert"}
+    assert kept.keys() == {"outage", "row", "maintenance", "alert", "application:/kafka"}
     assert msgspec.json.decode(kept["outage"], type=Incident) == Incident("outage", 1, outage, related=[public])
     assert msgspec.json.decode(kept["row"], type=Row) == Row(1, (("latency", "1"),), "7")
     firing = msgspec.json.decode(kept["alert"], type=Alert).firing

@@ -5,11 +5,14 @@ from __future__ import annotations
 import asyncio
 
 import pytest
+from msgspec.structs import replace
 
 from dashboard.pages.receiver_forms import EmailForm
 from tests.support.mail_server import SERVER_TEXT, MailServer, run_mail_server
+from tests.unit.zkbridge.features.notifications.test_retries import report
 from zkbridge.features.notifications.failures import Failure, Outcome
 from zkbridge.features.notifications.messages import build_test_notification
+from zkbridge.features.notifications.outbox import Outbox
 from zkbridge.features.notifications.receivers import AppriseReceiver
 
 
@@ -44,7 +47,7 @@ async def test_each_recipient_gets_plain_text_from_the_sender() -> None:
         ({"sender": "553@example.com"}, 250, "sender (553)", Outcome.UNSENT),
         ({"recipients": "550@example.com"}, 250, "recipient (550)", Outcome.UNSENT),
         ({"recipients": "550@example.com ann@example.com"}, 250, "other recipients got", Outcome.PARTIAL),
-        ({"recipients": "450@example.com ann@example.com"}, 250, "other recipients got", Outcome.UNKNOWN),
+        ({"recipients": "450@example.com ann@example.com"}, 250, "other recipients got", Outcome.PARTIAL),
         ({"user": "ann", "password": "hunter2"}, 250, "does not offer a login", Outcome.UNSENT),
         ({"encryption": "ssl"}, 250, "TLS handshake", Outcome.UNSENT),
     ],
@@ -59,6 +62,29 @@ async def test_failure_says_whether_the_mail_may_have_arrived(
     assert (fragment in failure.error, failure.outcome) == (True, outcome), failure
     assert SERVER_TEXT not in failure.error
     assert list_recipients(server) == (["ann@example.com"] if "other" in fragment else [])
+
+
+@pytest.mark.parametrize("recipients", ["450@example.com/ann@example.com?", "ann@example.com?cc=450@example.com&"])
+async def test_deferred_recipient_neither_holds_up_nor_repeats_the_mails_of_the_others(recipients: str) -> None:
+    with run_mail_server("insecure") as server:
+        url = f"mailto://127.0.0.1:{server.port}/{recipients}smtp=127.0.0.1&from=zk@example.com"
+        outbox = Outbox(AppriseReceiver(url, "mail"))
+        for checks in (["disk"], ["disk", "lag"]):
+            report(outbox, *checks)
+            assert [await outbox.deliver_next(1.0) for _ in range(2)] == [False, False]
+        assert (list_recipients(server), outbox.delivery.state) == (["ann@example.com"] * 2, "failing")
+        server.is_refusing = False
+        assert [await outbox.deliver_next(1.0) for _ in range(2)] == [True, True]
+    assert list_recipients(server) == ["ann@example.com"] * 2 + ["450@example.com"] * 2
+    assert (outbox.delivery.state, outbox.delivery.queued) == ("ok", 0)
+
+
+async def test_long_chinese_subject_is_folded() -> None:
+    notification = replace(build_test_notification("test", "warning", "", "prod", "ann", 1.0), message="订单" * 65)
+    with run_mail_server("insecure") as server:  # It refuses a line of more than 1,000 bytes.
+        url = f"mailto://127.0.0.1:{server.port}/ann@example.com?smtp=127.0.0.1&from=zk@example.com"
+        assert await AppriseReceiver(url, "mail").send(notification) is None
+    assert "订单" * 65 in server.mails[0][2]["Subject"]
 
 
 async def test_port_of_another_protocol_is_named() -> None:

@@ -1,7 +1,10 @@
 import org.apache.dubbo.config.*;
 import org.apache.dubbo.config.bootstrap.DubboBootstrap;
 
-/** Provides or consumes eight interfaces. A consumer needs its providers. The arguments are REGISTRY ROLE NAME PORT. */
+/**
+ * Provides or consumes eight interfaces. A consumer needs its providers. The arguments are REGISTRY ROLE NAME PORT.
+ * The property shop.only selects interfaces, as in "orders,stock", and is then a provider's application.
+ */
 public class DubboShop {
   public interface Base { default String ping() { return ""; } }
   public interface Orders extends Base {}
@@ -17,9 +20,11 @@ public class DubboShop {
 
   public static void main(String[] arguments) {
     boolean isProvider = arguments[1].equals("provider");
-    DubboBootstrap dubbo = DubboBootstrap.getInstance().application(isProvider ? "shop" : "web");
+    String only = System.getProperty("shop.only", "shop");
+    DubboBootstrap dubbo = DubboBootstrap.getInstance().application(isProvider ? only : "web");
     dubbo.registry(new RegistryConfig(arguments[0]));
     for (Class<?> type : Shop.class.getInterfaces()) {
+      if (!only.equals("shop") && !only.contains(type.getSimpleName().toLowerCase())) continue;
       if (isProvider) {
         ServiceConfig<Object> service = new ServiceConfig<>();
         service.setInterface(type);

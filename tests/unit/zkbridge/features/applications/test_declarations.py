@@ -532,7 +532,7 @@ def test_incremental_result_equals_a_rescan(data: st.DataObject) -> None:
     incremental.refresh(EMPTY_RETENTION_MS)  # Expire memberless applications, which a rescan would not find.
     live = {group.path: group for group in incremental.groups()}
     # A rescan cannot know which required znodes used to exist.
-    assume(not any(problem for path in live for problem in incremental.required_znodes.check(path, set())))
+    assume(not any(problem for path in live for problem in incremental.required_znodes.check(path)))
     rescanned = ApplicationDetector(tree)
     # Nor can it know which applications have had members.
     for path, layout in incremental.known.list_layouts().items():

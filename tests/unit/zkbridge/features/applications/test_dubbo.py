@@ -40,6 +40,8 @@ def build_path(role: str, interface: str = "org.Shop", address: str = "h:20880",
         ({"group": "a,b"}, {"group": "b"}, True),
         ({"group": "a,b"}, {"group": "c"}, False),
         ({}, {"enabled": "false"}, False),
+        ({}, {"disabled": "TRUE"}, False),
+        ({}, {"disabled": "false", "enabled": "false"}, True),
     ],
 )
 def test_provider_must_match_the_version_and_the_group(

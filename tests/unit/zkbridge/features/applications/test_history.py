@@ -15,7 +15,8 @@ from hypothesis import strategies as st
 from tests.support.simulated_cluster import START_MS, SimulatedCluster
 from tests.unit.zkbridge.features.applications.support import list_problems
 from tests.unit.zkbridge.features.events.support import read_events
-from zkbridge.features.applications.history import MAX_TERMS_PER_GROUP, MISSING_RETENTION_MS, TERM_RETENTION_MS
+from zkbridge.features.applications.history import MAX_TERMS_PER_GROUP, TERM_RETENTION_MS
+from zkbridge.features.applications.ledger import ABSENCE_RETENTION_MS
 from zkbridge.model.observations import SessionStatus
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.groups import FailoverTiming
@@ -210,7 +211,7 @@ def test_member_is_missing_until_a_member_with_the_same_name_joins() -> None:
     cluster.put(f"{DB}/members/pg1", b"{}", owner=3)
     assert get_missing(cluster) == [], "a member that rejoins with a new session must no longer be missing"
     cluster.delete(f"{DB}/members/pg1")
-    cluster.now += MISSING_RETENTION_MS + 1
+    cluster.now += ABSENCE_RETENTION_MS + 1
     assert get_missing(cluster) == []
 
 

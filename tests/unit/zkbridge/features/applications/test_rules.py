@@ -27,7 +27,8 @@ from zkbridge.features.applications.clickhouse import MAX_DELAYED_DROP_MS
 from zkbridge.features.applications.deadlines import RETRY_MS
 from zkbridge.features.applications.detector import ApplicationDetector
 from zkbridge.features.applications.history import UNSTABLE_WINDOW_MS
-from zkbridge.features.applications.required_znodes import ABSENCE_RETENTION_MS, MAX_ABSENCE_MS
+from zkbridge.features.applications.ledger import ABSENCE_RETENTION_MS
+from zkbridge.features.applications.required_znodes import MAX_ABSENCE_MS
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.visibility import ancestors
 from zkbridge.model.znode import Znode, join, parent_of

@@ -58,7 +58,7 @@ class SimulatedRegistry(SimulatedServers):
                 self.put(f"/dubbo/mapping/{interface}", name.encode())
         if mode != "interface":
             payload = {"@class": "org.apache.dubbo.registry.zookeeper.ZookeeperInstance"}
-            data = to_json(name=name, id="1", address="h", payload=payload)
+            data = to_json(name=name, id="1", address=f"h{session}", port=20880, payload=payload)
             self.put(f"/services/{name}/h{session}:20880", data, session)
         return session
 

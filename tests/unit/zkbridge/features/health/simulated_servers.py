@@ -40,6 +40,7 @@ async def persist_health(cluster: SimulatedCluster, directory: Path) -> AsyncIte
     records = RecordStore(database, lambda: cluster.now)
     cluster.features.applications.detector.required_znodes.persist(records)
     cluster.features.applications.detector.known.persist(records)
+    cluster.features.applications.detector.ledger.persist(records)
     cluster.features.health.persist(records)
     try:
         await records.synchronize()

@@ -140,6 +140,8 @@ def test_dismiss_does_not_close_a_fault_that_the_znodes_still_show() -> None:
 def test_member_that_is_missing_for_a_day_has_not_recovered() -> None:
     cluster = Cluster()
     cluster.lose_broker()
+    cluster.step_clock(30 * HOUR_MS)
+    assert cluster.settle()
     cluster.run(1, 24 * HOUR_MS)
     cluster.assert_closed_by("")
 

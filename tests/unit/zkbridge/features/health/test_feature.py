@@ -193,9 +193,13 @@ def test_silence_leaves_the_status_and_is_listed_after_its_problem_has_ended(clu
     monitor = FakeMonitor(cluster.features, PROBLEM)
     short, long = silence(cluster.advance(1_000), duration_seconds=2), silence(cluster)
     health = cluster.value("health")
-    assert (health.status, health.problems[0].silence, {*health.silences}) == ("critical", long, {short, long})
+    assert (health.status, health.problems[0].silence, {item.id for item in health.silences}) == (
+        "critical",
+        long,
+        {short.id, long.id},
+    )
     monitor.report()
-    assert cluster.advance(2_000).value("health").silences == [long]
+    assert [silence.id for silence in cluster.advance(2_000).value("health").silences] == [long.id]
     cluster.features.health.unsilence(EndSilence(long.id), cluster.now)
     assert cluster.value("health").silences == []
 

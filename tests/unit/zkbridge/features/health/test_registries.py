@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+from urllib.parse import quote
+
 import pytest
 
+from dashboard.api.incident_events import select_own_events
 from tests.unit.zkbridge.features.health.simulated_registry import HOUR_MS, MINUTE_MS, SimulatedRegistry
+from zkbridge.protocol.events import ReadEvents
 
 SERVICE = "/services/api:no-instance"
 SHOP = "/dubbo:no-provider:shop"
@@ -303,3 +307,22 @@ def test_deleted_registry_is_one_problem() -> None:
     registry.wait(MINUTE_MS)
     registry.delete(*sorted((path for path, _ in registry.tree.walk("/dubbo")), reverse=True))
     assert list(registry.wait(MINUTE_MS)) == ["/dubbo"]
+
+
+@for_each_mode
+def test_incident_of_a_dubbo_application_has_each_of_its_own_events_once(mode: str) -> None:
+    registry, _ = lose_shop(mode)
+    registry.end_session(registry.start_provider("shop-2", ["org.Other"], mode))
+    registry.wait(MINUTE_MS)
+    (incident,) = registry.value("incidents").incidents
+    events = registry.features.events.log.read(ReadEvents(since=incident.since - 10_000)).events
+    assert incident.problem.subject == "/dubbo/shop"
+    assert [event.kind for event in select_own_events(incident, reversed(events))] == ["member-left", "problem-started"]
+
+
+def test_disabled_providers_are_one_outage() -> None:
+    registry, _ = lose_shop("interface")
+    for interface in INTERFACES:
+        url = f"dubbo://h:1/{interface}?application=shop&disabled=true&version=1"
+        registry.put(f"/dubbo/{interface}/providers/{quote(url, safe='')}", owner=1)
+    assert list(registry.wait(10 * MINUTE_MS)) == [SHOP]

@@ -6,9 +6,11 @@ import re
 import uuid
 
 import pytest
+from msgspec.structs import replace
 
 from tests.support.simulated_cluster import SimulatedCluster
 from tests.unit.zkbridge.features.health.monitored_cluster import RULE_NAME, MonitoredCluster
+from tests.unit.zkbridge.features.health.simulated_registry import SimulatedRegistry
 from zkbridge.common.alert_rules import Rule
 from zkbridge.common.check_ids import BUILT_IN_CHECKS
 from zkbridge.model.observations import MetricSummary, ServerMetricsReport, SessionStatus
@@ -293,3 +295,73 @@ def test_every_incident_ends_but_only_a_recovery_is_an_event(kind: str, path: st
     assert [event.kind for event in events if event.name == RULE_NAME] == expected
     (incident,) = (item for item in cluster.value("incidents").incidents if item.problem.check == RULE_NAME)
     assert incident.until is not None
+
+
+@pytest.mark.parametrize(
+    "changes", [None, {"above": 5}, {"path": "/other"}, {"severity": "advice"}, {"kind": "missing"}]
+)
+def test_deleting_or_changing_a_firing_rule_is_no_recovery(changes: dict[str, object] | None) -> None:
+    rule = Rule("children", for_seconds=0, path="/queue", above=1)
+    cluster = MonitoredCluster(rule)
+    for path in ("/queue/a", "/queue/b", "/other"):
+        cluster.put(path)
+    cluster.advance(2_000)
+    cluster.features.health.rule_monitor.rules = {RULE_NAME: replace(rule, **changes)} if changes else {}
+    cluster.advance(20_000)
+    assert [item.is_unresolved for item in cluster.value("incidents").incidents if item.problem.check == RULE_NAME] == [
+        True
+    ]
+
+
+def restart_with(rule: Rule, previous: SimulatedRegistry | None = None) -> SimulatedRegistry:
+    cluster = SimulatedRegistry(previous)
+    cluster.features.health.rule_monitor.rules = {RULE_NAME: rule}
+    return cluster
+
+
+@pytest.mark.parametrize(
+    ("put", "deleted", "recursive", "message"),
+    [
+        ("/config/a", "", True, "`/config/a` was written"),
+        ("/config/b", "/config/a", True, "`/config/b` was created"),
+        ("", "/config/a", True, "A znode under `/config` was deleted"),
+        ("/config", "", False, "`/config` was written"),
+        ("/config/b", "/config/a", False, ""),
+        ("/other", "/config/lock", True, ""),
+    ],
+)
+def test_changed_rule_fires_once_for_a_change_while_zooscope_was_stopped(
+    put: str, deleted: str, recursive: bool, message: str
+) -> None:
+    rule = Rule("changed", path="/config", recursive=recursive)
+    cluster = restart_with(rule)
+    cluster.run()
+    cluster.put("/config/a")
+    cluster.put("/config/lock", owner=1)
+    cluster.run(20)
+    cluster.save()
+    if put:
+        cluster.put(put, b"new")
+    if deleted:
+        cluster.delete(deleted)
+    for expected in ([f"{message} while Zooscope was stopped."] * bool(message), []):
+        cluster = restart_with(rule, cluster)
+        cluster.run(2)
+        assert [problem.message for problem in cluster.health.problems] == expected
+        cluster.run(20)
+        cluster.save()
+
+
+@pytest.mark.parametrize("has_failed_over", [False, True])
+def test_failover_rule_fires_for_a_new_leader_after_a_restart(has_failed_over: bool) -> None:
+    rule = Rule("failover", path="/election")
+    cluster = restart_with(rule)
+    for number in range(2):
+        cluster.put(f"/election/_c_{uuid.UUID(int=number)}-latch-{number:010}", b"%d" % number, owner=number + 1)
+    cluster.run(20)
+    cluster.save()
+    if has_failed_over:
+        cluster.end_session(1)
+    cluster = restart_with(rule, cluster)
+    cluster.run(2)
+    assert [problem.check for problem in cluster.health.problems] == [RULE_NAME] * has_failed_over

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import base64
+import hmac
 import json
 import re
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
+from urllib.parse import parse_qsl, urlsplit
 
 import pytest
 from msgspec.structs import replace
@@ -93,6 +96,7 @@ async def test_slack_message_comes_from_zooscope_and_names_the_application(proxi
     assert await slack.send(replace(make_notification(), application="Kafka at /@all")) is None
     ((_, body),) = proxied
     assert body["attachments"][0]["title"].startswith("[CRITICAL] prod: Kafka at /@\u200ball: ")
+    assert body["attachments"][0]["fallback"] == body["attachments"][0]["title"]
     assert body["attachments"][0]["footer"] == "Zooscope"
     assert "apprise" not in json.dumps(body).lower()
 
@@ -147,6 +151,24 @@ async def test_fields_of_a_service_reach_its_url(
     ((url, body),) = proxied
     assert re.fullmatch(expected_url, url)
     assert re.search(r"prod: .+ \(Zooscope\)", json.dumps(body))
+
+
+async def test_dingtalk_can_verify_the_signature(proxied: Requests) -> None:
+    fields = {"url": "https://oapi.dingtalk.com/robot/send?access_token=dingok", "secret": "SEC1"}
+    assert await send_through_form("dingtalk", **fields) is None
+    query = dict(parse_qsl(urlsplit(proxied[0][0]).query))
+    digest = hmac.digest(b"SEC1", f"{query['timestamp']}\nSEC1".encode(), "sha256")
+    assert query["sign"] == base64.b64encode(digest).decode()
+
+
+async def test_mattermost_shows_markdown_from_a_znode_as_text(proxied: Requests) -> None:
+    notification = replace(make_notification("__consumer_offsets__ is full."), text="See https://wiki.example/a_b")
+    assert await AppriseReceiver("mmosts://chat.example/a1", "chat").send(notification) is None
+    text = proxied[0][1]["text"]
+    assert r"\_\_consumer\_offsets\_\_" in text
+    assert "__consumer" not in text
+    assert "https://wiki.example/a_b" in text
+    assert LINK in text
 
 
 @pytest.mark.usefixtures("proxied")

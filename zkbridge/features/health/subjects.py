@@ -1,0 +1,81 @@
+"""Relate the subjects of problems to the names that the pages show, which users type into a silence."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+
+from zkbridge.features.applications.detector import ApplicationDetector
+from zkbridge.features.applications.ledger import DROPPED_INTERFACE, INTERFACE
+from zkbridge.features.ensemble.state import EnsembleState
+from zkbridge.features.health.check import ENSEMBLE, ZOOSCOPE
+from zkbridge.features.health.providers import get_service_path, get_subject
+from zkbridge.model.observations import format_hex
+from zkbridge.model.text import format_names, sanitize_name
+from zkbridge.model.znode import name_of
+from zkbridge.protocol.base import CommandError
+from zkbridge.protocol.groups import format_application
+from zkbridge.protocol.problems import Problem
+
+# A page can add details in parentheses, as in "Server 2 (zk2:2181, leader)".
+_SERVER = re.compile(r"(?:server\s*)?([0-9]{1,19})(?: \(.*\))?")
+_SESSION = re.compile(r"(?:session\s*)?(0x[0-9a-f]{1,16})(?: \(.*\))?")
+
+
+def resolve_subject(
+    text: str, detector: ApplicationDetector, ensemble: EnsembleState, problems: Iterable[Problem]
+) -> str:
+    """Return the subject that a user means, such as '2' for 'Server 2', or raise `CommandError`."""
+    if text.startswith("/"):
+        return text
+    name = " ".join(text.casefold().split())
+    if name in (ENSEMBLE, ZOOSCOPE):
+        return name
+    if match := _SERVER.fullmatch(name):
+        return str(int(match[1]))
+    if match := _SESSION.fullmatch(name):
+        return format_hex(int(match[1], 16))
+    subjects = {subject for shown, subject in _list_names(detector, ensemble, problems) if shown.casefold() == name}
+    # A Dubbo application and its service are one subject.
+    for registry in detector.interfaces:
+        subjects -= {get_service_path(registry, name_of(item)) for item in subjects if item.startswith(f"{registry}/")}
+    if len(subjects) == 1:
+        return subjects.pop()
+    if subjects:
+        hint = f"Enter one of them instead: {format_names(sorted(subjects))}."
+        raise CommandError("bad-request", f"Several subjects are named {sanitize_name(text)!r}.", hint)
+    hint = "Enter a server ID, a session ID, a path that begins with /, an application's name, ensemble or zooscope."
+    raise CommandError("bad-request", f"Unknown subject {sanitize_name(text)!r}.", hint)
+
+
+def _list_names(
+    detector: ApplicationDetector, ensemble: EnsembleState, problems: Iterable[Problem]
+) -> Iterator[tuple[str, str]]:
+    """Yield each name that a page shows, with its subject."""
+    for member in (probe.member for probe in ensemble.probes):
+        yield from ((name, member.id) for name in (member.id, f"server {member.id}", member.address, member.host))
+    for group in detector.groups():
+        yield from ((name, group.path) for name in (group.name, name_of(group.path)))
+        yield format_application(group.layout, group.path), group.path
+        if not group.is_service:
+            yield group.product, group.path
+    for kind in (INTERFACE, DROPPED_INTERFACE):
+        for registry in detector.ledger.list_paths(kind):
+            for application in {entry.owner for entry in detector.ledger.get(kind, registry).values()}:
+                yield application, get_subject(registry, application)
+    # The application of a problem may have vanished. The name of a dropped interface would cover its whole application.
+    yield from ((problem.subject_name, problem.subject) for problem in problems if not problem.registry)
+
+
+def list_aliases(detector: ApplicationDetector, subject: str) -> set[str]:
+    """Return the other subjects whose silences cover this one.
+
+    For example, '/dubbo/cart', '/services/cart' and 'cart' cover each other's problems. '/services' does not cover
+    '/dubbo/cart', because a silence for the warnings of all services must not hide critical problems.
+    """
+    name = name_of(subject)
+    for registry in {*detector.interfaces, *detector.ledger.list_paths(INTERFACE)}:
+        aliases = {get_subject(registry, name), get_service_path(registry, name), name}
+        if subject in aliases - {name}:
+            return aliases
+    return set()
