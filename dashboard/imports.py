@@ -1,8 +1,12 @@
-"""Load large parts of the program quickly."""
+"""Load large parts of the program quickly, and tune the garbage collector."""
 
 import contextlib
 import gc
 from collections.abc import Iterator
+
+# A page of a job or a batch of changes has thousands of short-lived objects. With Python 3.11's default of 700, they
+# would be scanned several times, and then cause full collections.
+YOUNG_COLLECTION_THRESHOLD = 10_000
 
 
 @contextlib.contextmanager
@@ -17,4 +21,5 @@ def loading_modules() -> Iterator[None]:
         yield
     finally:
         gc.freeze()
+        gc.set_threshold(YOUNG_COLLECTION_THRESHOLD)
         gc.enable()

@@ -136,6 +136,8 @@ async def _read_page(request: ApiRequest, query: FindQuery, before: str, after: 
             allow_stale=query.allow_stale,
             depth=query.depth,
             list_all=query.list_all,
+            name_pattern=query.pattern,
+            name_syntax=query.syntax,
         )
         page = await query_bridge(request, calls.SUBTREE_PAGE, params, allows_partial=True)
     if not page.entries and not after:

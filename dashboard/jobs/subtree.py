@@ -142,6 +142,8 @@ def sort_key(path: str) -> str:
 
 def is_same_acl(left: Sequence[AclEntry], right: Sequence[AclEntry]) -> bool:
     """Compare ACLs, ignoring the order of entries and permissions. A hidden or masked digest matches any digest."""
+    if left == right:
+        return True
     unknown = {mask_digest(ace).id for ace in (*left, *right) if is_masked(ace) or has_hidden_digests([ace])}
     return _normalize_acl(left, unknown) == _normalize_acl(right, unknown)
 

@@ -259,6 +259,11 @@ class ReadSubtreePage(Request, frozen=True):
     """In on-demand mode, list more than 100,000 children of one znode instead of failing with ``many-children``."""
     is_job: bool = False
     """Whether the page is for a job or an export, which the mirror's return would interrupt."""
+    plan_id: str = ""
+    """The ID of a dry run. Its passes, and those of the job that applies it, reuse the ACLs that have not changed."""
+    name_pattern: str = ""
+    """Allows the bridge to leave out readable znodes whose name does not match. The caller must still filter."""
+    name_syntax: Literal["glob", "regex"] = "glob"
 
 
 class SubtreeEntry(Message, frozen=True, gc=False):

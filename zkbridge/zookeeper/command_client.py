@@ -7,6 +7,7 @@ therefore learns whether a write was sent, unless a slow link extends them too f
 from __future__ import annotations
 
 import asyncio
+import contextlib
 from collections.abc import Callable, Iterable, Sequence
 from contextvars import ContextVar
 from functools import partial
@@ -198,15 +199,17 @@ class CommandClient:
         if self._pacer is not None:
             await self._pacer.wait(len(requests))
         self.require_connection(reading=True)
+        by_index: dict[int, Reply | ZooKeeperError] = {}
         try:
             async with self.session.deadline(timeout_seconds):
-                replies = await self._send_all(requests)
+                await self._send_all(requests, by_index)
         except TimeoutError:
             raise CommandError(
                 "not-live",
                 f"{self.session.server} did not respond within {timeout_seconds:g} s: nothing was done.",
                 "Try again when Zooscope has reconnected.",
             ) from None
+        replies = [by_index[index] for index in range(len(requests))]
         if any(isinstance(reply, ZooKeeperError) and reply.code in UNKNOWN_OUTCOME_ERRORS for reply in replies):
             raise explain_failed_read(self.session.server, CONNECTION_LOSS)
         return replies
@@ -218,31 +221,44 @@ class CommandClient:
             ZooKeeperError: If the ensemble rejected the write.
             CommandError: If the write was not sent, or its outcome is unknown.
         """
-        _reject_quota_write(request)
-        await self.check_request_size(request)
-        self.require_connection()
-        server = self.session.server
+        (result,) = await self.write_all([request])
+        if not isinstance(result, Reply):
+            raise result
+        return result
+
+    async def write_all(self, requests: Sequence[ZooKeeperRequest]) -> list[Reply | ZooKeeperError | CommandError]:
+        """Send independent writes together and in order, and return for each what `write` would return or raise."""
+        results: dict[int, Reply | ZooKeeperError | CommandError] = {}
+        accepted: dict[int, ZooKeeperRequest] = {}
+        for index, request in enumerate(requests):
+            try:
+                _reject_quota_write(request)
+                await self.check_request_size(request)
+            except CommandError as error:
+                results[index] = error
+            else:
+                accepted[index] = request
         try:
+            self.require_connection()
+        except CommandError as error:
+            return [results.get(index, error) for index in range(len(requests))]
+        server = self.session.server
+        replies: dict[int, Reply | ZooKeeperError] = {}
+        with contextlib.suppress(TimeoutError):
             async with self.session.deadline(WRITE_TIMEOUT_SECONDS):
-                reply = await self._send(request)
-        except TimeoutError:
-            raise CommandError(
-                "unknown",
-                f"{server} did not respond within {WRITE_TIMEOUT_SECONDS:g} s: "
-                "the change may or may not have happened.",
-                "Check the current state before you try again.",
-            ) from None
-        except ZooKeeperError as error:
-            if error.code not in UNKNOWN_OUTCOME_ERRORS:
-                raise
-            raise CommandError(
-                "unknown",
-                f"The connection to {server} was lost before it responded: the change may or may not have happened.",
-                "Check the current state before you try again.",
-            ) from None
-        if user := CURRENT_USER.get():
-            self._on_write(UserWrite(user, reply.zxid, _list_changes(request, reply)))
-        return reply
+                await self._send_all(list(accepted.values()), replies)
+        user = CURRENT_USER.get()
+        for position, (index, request) in enumerate(accepted.items()):
+            reply = replies.get(position)
+            if reply is None:
+                results[index] = _unknown_outcome_error(f"{server} did not respond within {WRITE_TIMEOUT_SECONDS:g} s")
+            elif isinstance(reply, ZooKeeperError) and reply.code in UNKNOWN_OUTCOME_ERRORS:
+                results[index] = _unknown_outcome_error(f"The connection to {server} was lost before it responded")
+            else:
+                results[index] = reply
+            if user and isinstance(reply, Reply):
+                self._on_write(UserWrite(user, reply.zxid, _list_changes(request, reply)))
+        return [results[index] for index in range(len(requests))]
 
     async def check_request_size(self, request: ZooKeeperRequest) -> None:
         """Raise `CommandError` if the request, or the transaction it expands to, is too large for any server."""
@@ -299,11 +315,10 @@ class CommandClient:
         ]
         raise request_too_large_error(length, rejecting_servers)
 
-    async def _send_all(self, requests: Sequence[ZooKeeperRequest]) -> list[Reply | ZooKeeperError]:
+    async def _send_all(self, requests: Sequence[ZooKeeperRequest], replies: dict[int, Reply | ZooKeeperError]) -> None:
+        """Wait until ``replies`` has a reply for each index. A read that is retried completes after later requests."""
         if not requests:
-            return []
-        # Replies are stored by index, because a read that is retried completes after later requests.
-        replies: dict[int, Reply | ZooKeeperError] = {}
+            return
         finished: asyncio.Future[None] = asyncio.get_running_loop().create_future()
 
         def on_reply(index: int, value: Any, error: int) -> None:
@@ -313,21 +328,6 @@ class CommandClient:
 
         self.session.send_all([(request, partial(on_reply, index)) for index, request in enumerate(requests)])
         await finished
-        return [replies[index] for index in range(len(requests))]
-
-    def _send(self, request: ZooKeeperRequest) -> asyncio.Future[Reply]:
-        future: asyncio.Future[Reply] = asyncio.get_running_loop().create_future()
-
-        def on_reply(value: Any, error: int) -> None:
-            if future.done():
-                return
-            if error:
-                future.set_exception(ZooKeeperError(error))
-            else:
-                future.set_result(Reply(value, self.session.zxid))
-
-        self.session.send(request, on_reply)
-        return future
 
 
 class _CommandBulkReader(BulkReader):
@@ -350,6 +350,11 @@ class _CommandBulkReader(BulkReader):
         finally:
             if self._pacer is not None:
                 self._pacer.count_bytes(read.received_bytes)
+
+
+def _unknown_outcome_error(cause: str) -> CommandError:
+    message = f"{cause}: the change may or may not have happened."
+    return CommandError("unknown", message, "Check the current state before you try again.")
 
 
 def explain_failed_read(server: str, code: int) -> CommandError:

@@ -150,16 +150,23 @@ def _to_plain_reads(request: MultiRead, callback: ReplyCallback) -> Requests:
 
 def combine_reads(reads: Sequence[ZooKeeperRequest], callback: ReplyCallback) -> Requests:
     """Pair separate reads with callbacks that together call ``callback`` once, as a MultiRead would."""
-    reply = _CombinedReply(len(reads), callback)
-    return [(read, partial(_on_plain_reply, partial(reply.add, index))) for index, read in enumerate(reads)]
+    results: list[Any] = [None] * len(reads)
+    pending_count, first_error = len(reads), 0
 
+    def on_reply(index: int, result: Any, error: int) -> None:
+        nonlocal pending_count, first_error
+        if not error:
+            results[index] = result
+        elif error in (NO_NODE, NO_AUTH):
+            # Imitate a MultiRead, which reports these errors as the result of one operation instead of failing.
+            results[index] = error
+        else:
+            first_error = first_error or error
+        pending_count -= 1
+        if not pending_count:
+            callback(None if first_error else results, first_error)
 
-def _on_plain_reply(callback: ReplyCallback, result: Any, error: int) -> None:
-    if error in (NO_NODE, NO_AUTH):
-        # Imitate a MultiRead, which reports these errors as the result of one operation instead of failing.
-        callback([error], 0)
-    else:
-        callback(None if error else [result], error)
+    return [(read, partial(on_reply, index)) for index, read in enumerate(reads)]
 
 
 def _count_operations(request: MultiRead) -> int:

@@ -492,11 +492,12 @@ class CheckWatches(msgspec.Struct, frozen=True):
 
 def encode_acl(acl: Sequence[AclEntry]) -> bytes:
     """Encode an ACL. kazoo would send an empty ID as null, which differs from what the Java client sends."""
-    entries = (
-        _INT.pack(encode_permissions(entry.perms)) + encode_string(entry.scheme) + encode_string(entry.id)
-        for entry in acl
-    )
-    return _INT.pack(len(acl)) + b"".join(entries)
+    return _INT.pack(len(acl)) + b"".join(map(_encode_acl_entry, acl))
+
+
+@lru_cache(32)
+def _encode_acl_entry(entry: AclEntry) -> bytes:
+    return _INT.pack(encode_permissions(entry.perms)) + encode_string(entry.scheme) + encode_string(entry.id)
 
 
 def read_acl(body: bytes, offset: int) -> tuple[list[AclEntry], int]:

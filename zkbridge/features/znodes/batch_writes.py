@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 
 import msgspec
 
@@ -112,12 +110,7 @@ class BatchWriteCommands:
 
     async def _apply_individually(self, ops: Sequence[Operation], requests: Sequence[ZooKeeperRequest]) -> BatchResult:
         """Pipeline the requests. ZooKeeper processes the requests of a session in order."""
-        # Each write checks its request size, and that check may have to wait for the server. Later writes could then be
-        # sent out of order. Run all checks up front instead: their results are cached, so the writes below never wait.
-        for request in requests:
-            with suppress(CommandError):
-                await self._client.check_request_size(request)
-        results = await asyncio.gather(*map(self._client.write, requests), return_exceptions=True)
+        results = await self._client.write_all(requests)
         done = 0
         lost = 0
         zxid = 0
@@ -129,8 +122,6 @@ class BatchWriteCommands:
                 zxid = max(zxid, result.zxid)
             elif isinstance(result, ZooKeeperError):
                 error_codes[index] = result.code
-            elif not isinstance(result, CommandError):
-                raise result
             elif result.info.code == "unknown":
                 lost += 1
             else:

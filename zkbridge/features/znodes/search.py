@@ -284,6 +284,17 @@ def match_data(query: Query, data: Sequence[bytes]) -> Iterator[tuple[int, int, 
         previous_index = index
 
 
+def select_names(query: Query, paths: Sequence[str]) -> Iterator[int]:
+    """Yield the index of each path whose last segment has a match."""
+    names = "\n".join([path[path.rfind("/") + 1 :] for path in paths]).encode(errors="surrogatepass")
+    index = position = 0
+    while position <= len(names) and (span := query.find(names, position)):
+        index += names.count(b"\n", position, span[0])
+        yield index
+        position = names.find(b"\n", span[0]) + 1 or len(names) + 1
+        index += 1
+
+
 def _matches(query: Query, lines: bytes) -> Iterator[tuple[bytes, int, int, int]]:
     """Yield ``(line, line_start, start, end)`` for the first match in each line. The span is relative to the line."""
     position = 0

@@ -12,13 +12,16 @@ During an outage, a request with ``allow_stale`` is answered from `zkbridge.feat
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Sequence
+import contextlib
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from itertools import islice
 from typing import Any
 
 import msgspec
 
+from zkbridge.features.znodes.acl_cache import AclCache
 from zkbridge.features.znodes.last_known import LastKnownState
+from zkbridge.features.znodes.search import Query, select_names
 from zkbridge.features.znodes.subtree_order import SubtreeOrder, steps_between
 from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import NO_FILTER, PathFilter
@@ -49,6 +52,7 @@ from zkbridge.protocol.editing import (
     SubtreeEntry,
     SubtreePage,
 )
+from zkbridge.protocol.topics import InvalidTopicError
 from zkbridge.runtime.command_helpers import validate_path
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.zookeeper import errors
@@ -63,6 +67,7 @@ ACL_READ_BATCH_SIZE = 50  # A batch is held in memory, and an ACL can have a meg
 
 MAX_PAGE_BYTES = 1_000_000
 MAX_PAGE_ZNODES = 5_000
+MAX_PAGE_PAUSES = 100  # A page with a name pattern ends after this many steps of `YIELD_EVERY_ZNODES`.
 ZNODE_OVERHEAD_BYTES = 200  # Counted toward the page size, in addition to the path and the data.
 
 TTL_MASK = (1 << 40) - 1  # A TTL znode stores its TTL in the low 40 bits of ephemeralOwner.
@@ -116,11 +121,11 @@ class PageReader:
         return Revisions([_to_revision(results[path]) for path in request.paths])
 
     async def _read_page_acls(self, items: Sequence[PageItem], request: ReadSubtreePage) -> int:
-        """Read the ACLs if they were requested, and return how many of the items fit into the page."""
+        """Read the missing ACLs if they were requested, and return how many of the items fit into the page."""
         if not request.acl:
             return len(items)
         # This reads all ACLs, unless they are large.
-        paths = [item.path for item in items if not item.deleted]
+        paths = [item.path for item in items if item.acl is None and not item.deleted]
         results = await self._client.bulk.read(BulkRead(Subject.ACL, paths, max_bytes=MAX_PAGE_BYTES))
         replies = {path: result for path, result in zip(paths, results, strict=True) if result is not None}
         acl_bytes = 0
@@ -128,7 +133,7 @@ class PageReader:
             if acl_bytes > MAX_PAGE_BYTES:
                 return start
             batch = items[start : start + ACL_READ_BATCH_SIZE]
-            await self._read_stable_acls(batch, replies, with_data=request.data)
+            await self._read_stable_acls([item for item in batch if item.acl is None], replies, with_data=request.data)
             acl_bytes += len(msgspec.json.encode([item.acl for item in batch]))
         return len(items)
 
@@ -137,7 +142,8 @@ class PageReader:
         for _ in range(MAX_ACL_READ_ATTEMPTS):
             items = [item for item in items if not item.deleted]
             unread = [item.path for item in items if item.path not in replies]
-            replies.update(zip(unread, await self._client.bulk.read(BulkRead(Subject.ACL, unread)), strict=True))
+            if unread:
+                replies.update(zip(unread, await self._client.bulk.read(BulkRead(Subject.ACL, unread)), strict=True))
             items = await self._apply_acls(items, [replies.pop(item.path) for item in items], with_data)
             if not items:
                 return
@@ -168,6 +174,8 @@ class PageReader:
 
         Since ZooKeeper 3.8.4, servers also deny access to the Stat of an unreadable znode. The old Stat is then kept.
         """
+        if not items:
+            return
         replies = await self._client.bulk.read(BulkRead(Subject.STAT, [item.path for item in items]))
         for item, reply in zip(items, replies, strict=True):
             if isinstance(reply, bytes):
@@ -256,6 +264,7 @@ class SubtreeReadCommands(PageReader):
         super().__init__(client, tree, hidden)
         self._last_known = last_known or LastKnownState(tree)
         self._order = SubtreeOrder(tree)
+        self._acl_cache = AclCache()
         self._on_acl_change = on_acl_change
         self._mirror_catch_up = catch_up
 
@@ -364,10 +373,16 @@ class SubtreeReadCommands(PageReader):
             walk = self._order.children_first(request.path, request.after)
         else:
             walk = self._order.parents_first(request.path, request.after, request.depth)
+        if request.name_pattern:
+            with contextlib.suppress(InvalidTopicError):  # Some regular expressions can match only one name at a time.
+                walk = self._skip_other_names(walk, Query(request.name_pattern, "data", request.name_syntax))
         items: list[PageItem] = []
-        size_bytes = 0
+        size_bytes = pause_count = 0
         for path in walk:
             if path is None:
+                pause_count += 1
+                if items and pause_count > MAX_PAGE_PAUSES:
+                    return items, True
                 await asyncio.sleep(0)
                 continue
             znode = self._tree.get(path)
@@ -379,14 +394,43 @@ class SubtreeReadCommands(PageReader):
             items.append(PageItem(path, znode, mirrored=znode))
         return items, False
 
+    def _skip_other_names(self, walk: Iterator[str | None], query: Query) -> Iterator[str | None]:
+        """Yield the paths that may match, those that are unreadable, and the ends of each step, as cursors."""
+        while True:
+            paths = []
+            for path in walk:
+                if path is None:
+                    yield None
+                    continue
+                paths.append(path)
+                if len(paths) == YIELD_EVERY_ZNODES:
+                    break
+            if not paths:
+                return
+            selected = {paths[index] for index in select_names(query, paths)}
+            selected |= {paths[0], paths[-1], *filter(self._tree.unreadable.__contains__, paths)}
+            yield from filter(selected.__contains__, paths)
+            yield None
+
     async def _read_page(self, request: ReadSubtreePage) -> tuple[list[PageItem], bool]:
         """Select a page, and read its data and ACLs from the ensemble. Large ACLs end the page early."""
         items, has_more = await self._select_page(request)
-        if request.data or request.stat:
+        session = self._client.session
+        acls = self._acl_cache.open(request.plan_id, session.generation) if request.plan_id and request.acl else None
+        may_reuse = acls is not None and any(acls.get(item.path, item.znode) for item in items)
+        if request.data or request.stat or may_reuse:
             await self._read_znodes(items, request.data)
         else:  # The mirror gets no events for these, so their child counts may be outdated.
             await self._refresh_unreadable([item for item in items if item.znode.is_unreadable])
+        if acls is not None and may_reuse and acls.generation == session.generation:
+            for item in items:
+                item.acl = acls.get(item.path, item.znode)
+        unread = [item for item in items if item.acl is None]
         count = await self._read_page_acls(items, request)
+        if acls is not None and acls.generation == session.generation and self._acl_cache.make_room(acls):
+            for item in unread:
+                if item.acl is not None and not (item.deleted or item.znode.is_unreadable):
+                    acls.add(item.path, item.znode, item.acl)
         return items[:count], has_more or count < len(items)
 
     def _has_stale_children(self, item: PageItem) -> bool:

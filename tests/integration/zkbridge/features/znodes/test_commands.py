@@ -386,14 +386,14 @@ async def test_write_with_a_lost_reply_is_applied_once(
 ) -> None:
     bridge, proxy = proxied_bridge
     before = write_counter(client)()
-    send = bridge.session.send
+    send_all = bridge.session.send_all
 
-    def hold_reply(request: Any, done: Any) -> None:
-        if request.type in WRITE_OPCODES:  # The reads that precede the write must be answered.
+    def hold_reply(requests: Any) -> None:
+        if requests[0][0].type in WRITE_OPCODES:  # The reads that precede the write must be answered.
             proxy.replies.clear()
-        send(request, done)
+        send_all(requests)
 
-    monkeypatch.setattr(bridge.session, "send", hold_reply)
+    monkeypatch.setattr(bridge.session, "send_all", hold_reply)
     pending_write = asyncio.create_task(bridge.expect_error(method, path, **params))
     await bridge.mirroring.wait_until("the write is applied", lambda: write_counter(client)() != before)
     proxy.reset()
@@ -416,16 +416,16 @@ async def test_write_that_never_arrived_is_not_sent_again(
 ) -> None:
     bridge, proxy = proxied_bridge
     before = write_counter(client)()
-    send = bridge.session.send
+    send_all = bridge.session.send_all
     write_sent = asyncio.Event()
 
-    def block_write(request: Any, done: Any) -> None:
-        if request.type in WRITE_OPCODES:  # The safety checks that precede the write must reach the server.
+    def block_write(requests: Any) -> None:
+        if requests[0][0].type in WRITE_OPCODES:  # The safety checks that precede the write must reach the server.
             proxy.requests.clear()
             write_sent.set()
-        send(request, done)
+        send_all(requests)
 
-    monkeypatch.setattr(bridge.session, "send", block_write)
+    monkeypatch.setattr(bridge.session, "send_all", block_write)
     pending_write = asyncio.create_task(bridge.expect_error(method, path, **params))
     await write_sent.wait()
     assert bridge.session.connected

@@ -14,14 +14,16 @@ from kazoo.security import ACL, OPEN_ACL_UNSAFE, Id, Permissions, make_digest_ac
 from tests.support.dispatching import make_dispatcher
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble
 from tests.support.mirror_harness import MirrorHarness, clock, running_mirror
+from zkbridge.features.znodes import subtree_reader
 from zkbridge.features.znodes.batch_writes import MAX_BATCH_OPS, BatchWriteCommands
 from zkbridge.features.znodes.subtree_reader import SubtreeReadCommands
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.editing import AclEntry, BatchResult, Operation, SubtreeCount, SubtreeEntry, SubtreePage
 from zkbridge.protocol.status import Status
+from zkbridge.zookeeper import bulk_read
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.connection import ReplyCallback
-from zkbridge.zookeeper.requests import CreateRequest, Multi, Sync, ZooKeeperRequest
+from zkbridge.zookeeper.requests import CreateRequest, GetAclRequest, Multi, Sync, ZooKeeperRequest
 
 pytestmark = pytest.mark.ensemble
 
@@ -273,17 +275,14 @@ async def test_batch_is_reported_as_lost_if_the_connection_drops(ensemble: Runni
         client.create("/app")
         async with running_mirror(ensemble.hosts) as mirrored:
             await mirrored.wait_until_live()
-            send = mirrored.session.send
-            sent = []
+            send_all = mirrored.session.send_all
 
-            def send_and_drop_connection(request: ZooKeeperRequest, done: ReplyCallback) -> None:
-                send(request, done)
-                if isinstance(request, Multi | CreateRequest):
-                    sent.append(request)
-                if len(sent) == (1 if atomic else 100):
+            def send_and_drop_connection(requests: list[tuple[ZooKeeperRequest, ReplyCallback]]) -> None:
+                send_all(requests)
+                if isinstance(requests[0][0], Multi | CreateRequest):
                     mirrored.session.drop_connection("dropped by the test")
 
-            mirrored.session.send = send_and_drop_connection  # type: ignore[method-assign]
+            mirrored.session.send_all = send_and_drop_connection  # type: ignore[method-assign]
             ops = [Operation("create", f"/app/{number}") for number in range(100)]
             assert await SubtreeClient(mirrored).apply(*ops, atomic=atomic) == BatchResult(0, lost=100)
 
@@ -339,3 +338,47 @@ async def test_unlistable_children_are_counted(ensemble: RunningEnsemble) -> Non
             ]
             client.create("/app/private", b"x", acl=BOB_ONLY_ACL)
             assert "/app/private" in [entry.path for entry in entries(await subtrees.pages("/app"))]
+
+
+@pytest.mark.parametrize("data", [True, False])
+async def test_job_reuses_only_the_acls_that_have_not_changed(
+    ensemble: RunningEnsemble, monkeypatch: pytest.MonkeyPatch, data: bool
+) -> None:
+    requested: list[str] = []
+    monkeypatch.setattr(bulk_read, "GetAclRequest", lambda path: requested.append(path) or GetAclRequest(path))
+    other = [*OPEN_ACL_UNSAFE, ACL(Permissions.READ, Id("ip", "127.0.0.1"))]
+    with ensemble.client() as client:
+        for name in ("changed", "locked", "recreated", "same"):
+            client.create(f"/app/{name}", makepath=True)
+        client.create("/app/with-hidden-digest", acl=READ_ONLY)
+        async with running_mirror(ensemble.hosts) as mirrored:
+            await wait_for_path(mirrored, "/app/with-hidden-digest")
+            subtrees = SubtreeClient(mirrored)
+            await subtrees.pages("/app", plan_id="one", data=data)
+            client.set_acls("/app/changed", other)
+            client.set_acls("/app/locked", READ_ONLY[1:])
+            client.delete("/app/recreated")
+            client.create("/app/recreated", acl=other)
+            requested.clear()
+            reused = entries(await subtrees.pages("/app", plan_id="one", data=data))
+            assert set(requested) == {"/app/changed", "/app/locked", "/app/recreated", "/app/with-hidden-digest"}
+            assert reused == entries(await subtrees.pages("/app", plan_id="two", data=data))
+            assert "/app/same" in requested
+
+
+@pytest.mark.parametrize(
+    ("pattern", "syntax", "count"), [("n1?", "glob", 10), (r"\An1\d\z", "regex", 10), ("(?m)n1.", "regex", 60)]
+)
+async def test_name_pattern_skips_other_znodes(
+    ensemble: RunningEnsemble, monkeypatch: pytest.MonkeyPatch, pattern: str, syntax: str, count: int
+) -> None:
+    monkeypatch.setattr(subtree_reader, "YIELD_EVERY_ZNODES", 20)
+    monkeypatch.setattr(subtree_reader, "MAX_PAGE_PAUSES", 0)
+    with ensemble.client() as client:
+        paths = [client.create(f"/app/n{number:02}", makepath=True) for number in range(60)]
+    async with running_mirror(ensemble.hosts) as mirrored:
+        await wait_for_path(mirrored, paths[-1])
+        pages = await SubtreeClient(mirrored).pages("/app", name_pattern=pattern, name_syntax=syntax)
+    found = [entry.path for entry in entries(pages)]
+    assert set(paths[10:20]) <= set(found)
+    assert count <= len(found) <= count + 2 * len(pages)
