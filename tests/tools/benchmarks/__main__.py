@@ -11,6 +11,7 @@ from functools import partial
 
 from tests.tools.benchmarks import (
     backup,
+    breadth,
     bulk_load,
     busy_cluster,
     capacity,
@@ -62,6 +63,7 @@ PARTS: dict[str, Part] = {
     "registry: CPU time": registry.run_cpu_rounds,
     "cleanup of a leak": cleanup.run_rounds,
     "directories: diff and cp": directories.run_rounds,
+    "breadth": breadth.run_rounds,
     "plan memory": plans.run_memory_rounds,
     "full history": full_history.run_rounds,
     "ensemble overhead": ensemble_overhead.run_rounds,

@@ -1,12 +1,16 @@
-"""Pipelined loops with kazoo, as baselines for commands that read a subtree."""
+"""Pipelined loops with kazoo, as baselines for commands that read or write a subtree."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Sequence
+from itertools import islice
+from typing import TypeVar
 
-from kazoo.client import KazooClient
+from kazoo.client import KazooClient, TransactionRequest
 
 WINDOW = 1_000
+
+T = TypeVar("T")
 
 
 def read_znodes(client: KazooClient, paths: Sequence[str], *, acls: bool = False) -> None:
@@ -14,3 +18,12 @@ def read_znodes(client: KazooClient, paths: Sequence[str], *, acls: bool = False
     for start in range(0, len(paths), WINDOW):
         for result in [send(path) for path in paths[start : start + WINDOW] for send in requests]:
             result.get()
+
+
+def write_znodes(client: KazooClient, items: Iterable[T], add: Callable[[TransactionRequest, T], object]) -> None:
+    remaining = iter(items)
+    while batch := list(islice(remaining, WINDOW)):
+        transaction = client.transaction()
+        for item in batch:
+            add(transaction, item)
+        assert not any(isinstance(result, Exception) for result in transaction.commit())
