@@ -3,7 +3,7 @@
 The front-end build produces the page from ``static/recording.html``. To save a recording, `DATA_PLACEHOLDER` in that
 page is replaced with the following lines:
 
-1. The `Header`.
+1. The `Header` and the changes. See `encode_header`.
 2. The ``body`` of a `zkbridge.protocol.tree_playback.RecordedTree`.
 3. One line per segment. Each line has the start time, the end time, and the segment in the format of
    ``GET /api/recording``.
@@ -18,17 +18,19 @@ from __future__ import annotations
 
 import base64
 import gzip
+import io
+from collections.abc import Iterable
 from pathlib import Path
-from typing import Any
 
 import msgspec
 
 from dashboard.core.assets import NotBuiltError
 from dashboard.paths import get_version
-from zkbridge.common.url_secrets import mask_json
+from zkbridge.common.url_secrets import mask_encoded_json, mask_json
 from zkbridge.protocol.patch import Json, apply_patch
 from zkbridge.protocol.recording import RecordingOverview
 from zkbridge.protocol.scenarios import Scenario, Step
+from zkbridge.protocol.tree_playback import open_compressor
 
 # The format of the recorded values changes between Zooscope releases, so the page and its data must come from the same
 # release.
@@ -46,8 +48,6 @@ class Header(msgspec.Struct, frozen=True, rename={"since": "from", "until": "to"
     Attributes:
         cluster: The cluster's title.
         at: The point in time at which playback starts, if the user chose one.
-        changes: Znode changes, in the format of ``GET /api/history``. They include each znode's last change before the
-            start of the recording.
     """
 
     version: str
@@ -57,7 +57,6 @@ class Header(msgspec.Struct, frozen=True, rename={"since": "from", "until": "to"
     until: float
     at: float | None
     overview: RecordingOverview
-    changes: list[dict[str, Any]]
 
 
 class Course(msgspec.Struct, frozen=True):
@@ -100,13 +99,33 @@ def _compress(value: object, masks_secrets: bool) -> bytes:
     )
 
 
-def encode_header(header: Header, *, masks_secrets: bool = False) -> str:
-    return encode_line(_compress(header, masks_secrets))
+def encode_header(header: Header, changes: Iterable[object], *, masks_secrets: bool) -> str:
+    """Return the first line, which is the header with the additional field ``changes``.
+
+    Args:
+        changes: Znode changes, in the format of ``GET /api/history``. They include each znode's last change before the
+            start of the recording.
+    """
+    mask = mask_encoded_json if masks_secrets else bytes
+    body = io.BytesIO()
+    with open_compressor(body) as output:
+        output.write(mask(msgspec.json.encode(header)).removesuffix(b"}") + b',"changes":[')
+        for index, change in enumerate(changes):
+            output.write((b"," if index else b"") + mask(msgspec.json.encode(change)))
+        output.write(b"]}")
+    return encode_line(body.getvalue())
 
 
 def export_tree(body: bytes, *, masks_secrets: bool) -> str:
-    """Convert the gzipped frames of the tree to a line of the file."""
-    return encode_line(_compress(msgspec.json.decode(gzip.decompress(body)), masks_secrets) if masks_secrets else body)
+    """Convert the gzipped frames of the tree to a line of the file. All at once, they would take hundreds of MB."""
+    if not masks_secrets:
+        return encode_line(body)
+    masked = io.BytesIO()
+    with gzip.open(io.BytesIO(body)) as lines, open_compressor(masked) as output:
+        for line in lines:
+            comma = b"," if line.startswith(b",") else b""
+            output.write(comma + mask_encoded_json(line.removeprefix(comma)))
+    return encode_line(masked.getvalue())
 
 
 def export_segment(body: bytes, since: float, until: float, *, masks_secrets: bool = False) -> str:

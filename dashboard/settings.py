@@ -199,6 +199,7 @@ MAX_BODY_BYTES_BY_PATH = {
     # A znode can hold 1 MiB of data, which takes 2.1 MB when it is hex-encoded.
     "/api/znodes": 2_500_000,
     "/api/decode": 2_500_000,
+    "/api/decode-batch": 2_500_000,
 }
 # A value of this size fits into those bodies in base64, beside MAX_BODY for the rest. The front end has the same limit.
 MAX_VALUE_BYTES = 1_800_000

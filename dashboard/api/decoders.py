@@ -1,5 +1,7 @@
-"""/api/decoded, /api/decode, /api/encode and /api/decoders: convert znode data to and from readable text."""
+"""/api/decoded, /api/decode, /api/encode and related endpoints: convert znode data to and from readable text."""
 
+import asyncio
+import time
 from typing import Annotated
 
 import msgspec
@@ -20,6 +22,11 @@ from dashboard.decoding.worker_pool import WorkerError
 from zkbridge.protocol.base import ErrorInfo, Request, full_match
 
 router = Router("decoders")
+
+MAX_BATCH_VALUES = 200
+# A small compressed value can decode to megabytes, so a batch ends early at either of these limits.
+MAX_BATCH_CHARS = 4_000_000
+MAX_BATCH_SECONDS = 1.0
 
 DecoderName = Annotated[str, full_match("[a-z][a-z0-9_-]{0,39}")]
 
@@ -49,6 +56,16 @@ class DecodeRequest(Request, frozen=True):
     """The path of the znode that the data belongs to. Some plugins need the path to decode the data."""
     decoder: DecoderName = msgspec.field(name="as", default=AUTO)
     """The name of a decoder, or 'auto' to detect the format."""
+
+
+class DecodeBatchRequest(Request, frozen=True):
+    values: Annotated[list[DecodeRequest], Meta(min_length=1, max_length=MAX_BATCH_VALUES)]
+    """Each is like the body of `/api/decode`."""
+
+
+class DecodedBatch(Struct):
+    values: list[Decoded]
+    """The results of the first values, at least one. Send the remaining values again."""
 
 
 class EncodeRequest(Request, frozen=True):
@@ -82,6 +99,21 @@ async def decode_znode(request: ApiRequest, query: DecodeZnodeQuery) -> DecodedZ
 @router.post("/decode", summary="Decode bytes", needs_cluster=False)
 async def decode(request: ApiRequest, body: DecodeRequest) -> Decoded:
     return await _run_decoder(request, body.data.to_bytes(len(request.body)), validate_path(body.path), body.decoder)
+
+
+@router.post("/decode-batch", summary="Decode several values", needs_cluster=False)
+async def decode_batch(request: ApiRequest, body: DecodeBatchRequest) -> DecodedBatch:
+    results: list[Decoded] = []
+    size_chars = 0
+    deadline = time.monotonic() + MAX_BATCH_SECONDS
+    for value in body.values:
+        data = value.data.to_bytes(len(request.body))
+        results.append(await _run_decoder(request, data, validate_path(value.path), value.decoder))
+        size_chars += len(results[-1].text or results[-1].hex or "")
+        if size_chars > MAX_BATCH_CHARS or time.monotonic() > deadline:
+            break
+        await asyncio.sleep(0)  # Small values are decoded in the event loop.
+    return DecodedBatch(results)
 
 
 @router.post("/encode", summary="Encode text in a character encoding", needs_cluster=False)

@@ -27,7 +27,7 @@ from dashboard.jobs.context import BridgeClient, format_znodes
 from dashboard.jobs.subtree import ZnodeItem
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import Request, ZnodePath
-from zkbridge.protocol.history import ChangeId, DiffPage, PastChange, ReadDiff, ReadHistory
+from zkbridge.protocol.history import ChangeId, DiffPage, PastChange, PreviousValue, ReadDiff, ReadHistory
 from zkbridge.protocol.usage import ListSessionActivity, ReadSessionActivity, SessionActivityDetail, SessionActivityList
 from zkbridge.protocol.znodes import WithheldReason
 
@@ -94,6 +94,8 @@ class RecordedChange(Struct):
     """Only with `owners=true`: the session that owned the znode, if that was ephemeral."""
     removal_cause: str = ""
     """If the end of the session `owner` deleted the znode, a phrase such as "its session probably expired"."""
+    previous: PreviousValue | msgspec.UnsetType = msgspec.UNSET
+    """Only with `previous=true`, and only if the complete history has an earlier write of the znode."""
 
 
 @router.get("", response=list[RecordedChange], summary="List recorded changes, oldest first")
@@ -278,4 +280,5 @@ def serialize_change(change: PastChange) -> RecordedChange:
     """Mask the password digests of a change. Unlike a protocol message, the result keeps its default values."""
     fields = msgspec.structs.asdict(change)
     fields["acl"] = None if change.acl is None else schemas.serialize_acl(change.acl)
+    fields["previous"] = change.previous or msgspec.UNSET
     return RecordedChange(**fields)

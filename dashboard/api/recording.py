@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import gzip
+import io
 import time
 from collections import OrderedDict
 from collections.abc import AsyncIterator, Awaitable, Callable
@@ -24,6 +25,7 @@ from dashboard.api import actions
 from dashboard.api.actions import query_bridge
 from dashboard.api.history import serialize_change
 from dashboard.api.routing import File, Router
+from dashboard.api.znodes import validate_path
 from dashboard.audit.models import AuditEntry
 from dashboard.core import clusters, errors
 from dashboard.core.assets import NotBuiltError
@@ -31,7 +33,8 @@ from dashboard.core.errors import RequestError
 from dashboard.live.access import find_hub
 from dashboard.live.hub import Hub
 from zkbridge.protocol import calls
-from zkbridge.protocol.base import Request, UnixMs
+from zkbridge.protocol.base import Request, UnixMs, ZnodePath
+from zkbridge.protocol.history import PastChange
 from zkbridge.protocol.recording import EncodedSegment, ReadRecordingOverview, ReadSegment, RecordingOverview
 from zkbridge.protocol.tree_playback import ReadTree
 
@@ -46,6 +49,8 @@ SEGMENT_CACHE_SECONDS = 3.0
 OVERVIEW_CACHE_SECONDS = 1.0
 
 T = TypeVar("T")
+
+_decode_change = msgspec.json.Decoder(PastChange).decode
 
 
 class RecordingCache:
@@ -194,6 +199,10 @@ class RecordingFileQuery(Request, frozen=True):
     """The point in time at which playback starts. Defaults to the first event."""
     data: bool = False
     """Include znode data."""
+    path: ZnodePath = "/"
+    """Include only the znodes of this subtree, and its ancestors. A file can have 20,000 znodes and 20,000 changes."""
+    znodes: bool = True
+    """Whether to include znodes and their changes. Servers, applications, health and events are always included."""
 
 
 @router.get("/file", summary="Export a time range as a standalone HTML file", response=File("text/html"))
@@ -227,24 +236,27 @@ async def export_file(request: ApiRequest, query: RecordingFileQuery) -> Streami
     except NotBuiltError as error:
         raise RequestError(errors.make_error("failed", str(error))) from None
     include_data = query.data or settings.HAS_LAB
-    tree = await query_bridge(request, calls.RECORDING_TREE, ReadTree(since, until, include_data))
-    audit_parameters = {"from": int(since), "to": int(until), "data": include_data}
+    path = validate_path(query.path) if query.znodes else None
+    tree = await query_bridge(request, calls.RECORDING_TREE, ReadTree(since, until, include_data, path))
+    audit_parameters: dict[str, Any] = {"from": int(since), "to": int(until), "data": include_data}
+    audit_parameters |= {} if path == "/" else {"path": path}
+    masks = not include_data
     entry = await actions.open_audit_entry(request, "subtree.export", "/", audit_parameters)
     cluster = clusters.get_cluster(request)
     header = recording_file.Header(
         version=recording_file.VERSION,
-        cluster=cluster.title,
+        # The viewer shows the title on every page, so that nobody takes a part of the tree for all of it.
+        cluster=cluster.title + {"/": "", None: " (without znodes)"}.get(path, f" (only {path})"),
         label=cluster.label,
         since=since,
         until=until,
         at=query.at if query.at is not None and since <= query.at <= until else None,
         overview=overview,
-        changes=msgspec.to_builtins([serialize_change(change) for change in tree.log]),
     )
 
     async def generate_chunks() -> AsyncIterator[str]:
-        masks = not include_data
-        yield html_start + await asyncio.to_thread(recording_file.encode_header, header, masks_secrets=masks)
+        changes = map(serialize_change, map(_decode_change, gzip.GzipFile(fileobj=io.BytesIO(tree.log))))
+        yield html_start + await asyncio.to_thread(recording_file.encode_header, header, changes, masks_secrets=masks)
         yield await asyncio.to_thread(recording_file.export_tree, tree.body, masks_secrets=masks)
         at = since
         has_more = True

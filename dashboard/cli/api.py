@@ -28,7 +28,7 @@ Json = dict[str, Any]
 TIMEOUT = urllib3.Timeout(connect=10, read=90)
 
 # These endpoints change nothing, although they use POST.
-READ_ONLY_POSTS = ("/decode", "/jobs/diff", "/jobs/diff-file", "/jobs/diff-history")
+READ_ONLY_POSTS = ("/decode", "/decode-batch", "/jobs/diff", "/jobs/diff-file", "/jobs/diff-history")
 
 CLUSTER_URL_SUFFIX = re.compile(r"/c/([^/]+)$")
 

@@ -13,7 +13,7 @@ from dashboard.cli.options import Location, Znode
 from dashboard.cli.output import (
     Row,
     Table,
-    diff_values,
+    diff_many_values,
     format_time,
     is_json,
     note,
@@ -21,6 +21,7 @@ from dashboard.cli.output import (
     write,
     write_json,
 )
+from zkbridge.model.text import format_count
 from zkbridge.protocol.events import MAX_EVENTS_PER_PAGE, EventKind
 from zkbridge.protocol.history import MAX_CHANGES_PER_PAGE
 from zkbridge.protocol.sessions import LEARNER_ADVICE
@@ -92,13 +93,14 @@ def history(
 ) -> None:
     """List the changes of a znode, and who made them. The znode may have been deleted."""
     api = Api(znode.cluster)
-    query = {"path": znode.path, "from": since, "to": until, "gaps": True, "data": diff or is_json(), **filters}
+    query = {"path": znode.path, "from": since, "to": until, "gaps": True, **filters}
+    query |= {"data": diff or is_json(), "previous": diff or None}
     cluster = api.get("/overview")["cluster"]
     warn_if_behind(cluster)
     table = Table("TIME", "CHANGE", "PATH", "VERSION", "AUTHOR", "CLIENT", "SESSION")
     for changes in _read_changes(api, query, limit, follow=follow, has_learner=cluster.get("has_learner", False)):
         if diff:
-            changes = [change | {"diff": _diff_change(api, change)} for change in changes]
+            _add_diffs(api, changes)
         if is_json():
             _write_entries(changes, follow=follow)
         elif diff:
@@ -167,25 +169,36 @@ def _format_change(change: Json) -> Row:
     return at, change["kind"], change["path"], change["version"], author, change["client"], change["session"]
 
 
-def _diff_change(api: Api, change: Json) -> str | None:
-    if change["kind"] not in ("created", "data"):
-        return None
-    if change["missing_reason"]:
-        return f"(The new value is not available: {change['missing_reason']}.)"
-    path = change["path"]
-    new = base64.b64decode(change["data"] or "")
-    if change["kind"] == "created":
-        return diff_values(api, path, b"", new) if new else ""
-    try:
-        # A position gives the previous recorded value, even if writes were missed between the two.
-        position = "-".join(change["id"].split("-")[:2])
-        with api.open("GET", "/data", path=path, before=position) as response:
-            old = response.data
-    except ApiError as error:
-        if error.code not in ("no-znode", "no-recording"):
-            raise
-        return "(The previous value is not available.)"
-    return diff_values(api, path, old, new)
+def _add_diffs(api: Api, changes: list[Json]) -> None:
+    """Replace the field "previous" of each change with "diff", which is None unless the change is a write."""
+    compared: list[Json] = []
+    pairs = []
+    for change in changes:
+        previous = change.pop("previous", None)
+        change["diff"] = None
+        if change["kind"] not in ("created", "data"):
+            continue
+        if change["missing_reason"]:
+            change["diff"] = f"(The new value is not available: {change['missing_reason']}.)"
+        elif change["kind"] == "data" and (previous is None or previous["missing_reason"]):
+            reason = f": {previous['missing_reason']}" if previous else ""
+            change["diff"] = f"(The previous value is not available{reason}.)"
+        else:
+            change["diff"] = _describe_missed_versions(previous["version"], change["version"]) if previous else ""
+            if previous or change["data"]:
+                old, new = (base64.b64decode(side["data"] or "") if side else b"" for side in (previous, change))
+                compared.append(change)
+                pairs.append((change["path"], old, new))
+    for change, diff in zip(compared, diff_many_values(api, pairs), strict=True):
+        change["diff"] += diff
+
+
+def _describe_missed_versions(previous: int | None, current: int | None) -> str:
+    """Return a line for the top of a diff, or ""."""
+    if previous is None or current is None or current - previous <= 1:
+        return ""
+    missed = format_count(current - previous - 1, "version")
+    return f"(This compares with version {previous}, because the history lacks {missed} in between.)\n"
 
 
 def _write_entries(entries: list[Json], *, follow: bool) -> None:

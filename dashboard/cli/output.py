@@ -10,6 +10,7 @@ import sys
 import unicodedata
 from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime
+from itertools import accumulate
 from typing import TextIO
 
 import click
@@ -24,6 +25,10 @@ from zkbridge.protocol.prefixes import covers
 
 # A longer cell is printed in full, but does not widen its column.
 MAX_COLUMN_CHARS = 100
+
+# The size of one request to /api/decode-batch.
+MAX_DECODE_VALUES = 200
+MAX_DECODE_BYTES = 500_000
 
 Row = Sequence[object]
 
@@ -141,11 +146,32 @@ def format_diff(old: str, new: str) -> str:
 
 def diff_values(api: Api, path: str, old: bytes, new: bytes, decoder: str = "auto") -> str:
     """Return the diff of two decoded values. If it does not show how their bytes differ, add a line that says so."""
-    if old == new:
-        return "(The data is the same.)"
-    sides = [
-        api.send("POST", "/decode", {"path": path, "data": encode_data(data), "as": decoder}) for data in (old, new)
+    return diff_many_values(api, [(path, old, new)], decoder)[0]
+
+
+def diff_many_values(api: Api, pairs: Sequence[tuple[str, bytes, bytes]], decoder: str = "auto") -> list[str]:
+    """Like `diff_values`, for each path with its old and its new value."""
+    values = list(dict.fromkeys((path, data) for path, old, new in pairs if old != new for data in (old, new)))
+    decoded = dict(zip(values, _decode_values(api, values, decoder), strict=True))
+    return [
+        "(The data is the same.)"
+        if old == new
+        else _diff_decoded(old, new, [decoded[path, old], decoded[path, new]], decoder)
+        for path, old, new in pairs
     ]
+
+
+def _decode_values(api: Api, values: Sequence[tuple[str, bytes]], decoder: str) -> list[Json]:
+    results: list[Json] = []
+    while remaining := values[len(results) : len(results) + MAX_DECODE_VALUES]:
+        sizes = accumulate(len(path) + len(data) for path, data in remaining)
+        count = max(1, sum(size <= MAX_DECODE_BYTES for size in sizes))
+        batch = [{"path": path, "data": encode_data(data), "as": decoder} for path, data in remaining[:count]]
+        results += api.send("POST", "/decode-batch", {"values": batch})["values"]
+    return results
+
+
+def _diff_decoded(old: bytes, new: bytes, sides: Sequence[Json], decoder: str) -> str:
     if decoder == "text":  # The decoder would cut off the end of a large value.
         old_text, new_text = (data.decode(errors="backslashreplace") for data in (old, new))
     else:

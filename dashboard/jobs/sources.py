@@ -253,9 +253,8 @@ class FileSource:
             while line := file.readline(MAX_LINE_BYTES + 1):
                 self._bytes_read += len(line)
                 if self._bytes_read > settings.MAX_UPLOAD:
-                    raise InvalidExportError(
-                        line_number, f"the decompressed file exceeds {settings.MAX_UPLOAD:,} bytes at this line."
-                    )
+                    limit = f"{settings.MAX_UPLOAD:,} bytes (ZOOSCOPE_MAX_UPLOAD_BYTES)"
+                    raise InvalidExportError(line_number, f"the decompressed file exceeds {limit} at this line.")
                 yield line
                 line_number += 1
         except (EOFError, gzip.BadGzipFile, zlib.error):

@@ -11,6 +11,8 @@ import secrets
 from typing import Any
 from urllib.parse import quote, unquote
 
+import msgspec
+
 SECRET_PARAMETER_NAME = r"(?:(?<!by)pass(?:w(?:or)?d)?|pwd|auth|secret|token|(?:api|access|account|secret)[_-]?key)"  # noqa: S105
 
 _NAME_CHARACTER = r"""[^/\s"`]"""
@@ -19,6 +21,8 @@ _SECRET = re.compile(
     rf"|(%2F%2F)((?:(?!%2F|%3F){_NAME_CHARACTER}){{1,1000}})(?=%40|@)",  # The user and the password before a host.
     re.IGNORECASE,
 )
+# Matches wherever `_SECRET` can, also inside a link. The key of a znode's topic has its own "?path=".
+_URL_SYNTAX = re.compile(rb"\?(?!path=)|&|%(?:25)*(?:3F|26|2F%(?:25)*2F)", re.IGNORECASE)
 _QUERY_VALUE = re.compile(r"(?<==)[^&]+")
 
 # With a known key, a mask would confirm guesses. Masks therefore differ after a restart.
@@ -57,3 +61,8 @@ def mask_json(value: Any) -> Any:
     if isinstance(value, list | tuple):
         return list(map(mask_json, value))
     return mask_secrets(value) if isinstance(value, str) else value
+
+
+def mask_encoded_json(text: bytes) -> bytes:
+    """Like `mask_json`, but quick for the usual text without a URL, which is returned as it is."""
+    return msgspec.json.encode(mask_json(msgspec.json.decode(text))) if _URL_SYNTAX.search(text) else text

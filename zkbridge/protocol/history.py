@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Any, Literal
 
-from msgspec import Meta
+from msgspec import Meta, Struct
 
 from zkbridge.protocol.base import INTERNAL, Hex, Message, Ms, OptionalHex, Path, Request, UnixMs, ZnodePath, full_match
 from zkbridge.protocol.editing import MAX_REVISION_PATHS, AclEntry, SubtreeEntry
@@ -76,9 +76,20 @@ class ReadHistory(ReadValues, frozen=True):
     """If set, list only changes by this session. This filter does not read the archive."""
     data: bool = True
     """Whether to include the data. Omitting it is faster, because no ACL checks are needed."""
+    previous: bool = False
+    """With ``data``, whether to add the znode's preceding value to each change of the kind ``data``."""
     owners: bool = False
     """Whether to look up ``owner`` and ``removal_cause``."""
     include_archive: Annotated[bool, INTERNAL] = False
+
+
+class PreviousValue(Struct, frozen=True):
+    """The last recorded value before a change. If ``version`` is not the preceding one, writes were missed."""
+
+    version: int | None
+    data: bytes | None
+    """Null if the data was null, or if there is a ``missing_reason``."""
+    missing_reason: WithheldReason
 
 
 class PastChange(Message, frozen=True):
@@ -123,6 +134,7 @@ class PastChange(Message, frozen=True):
     """The session that owned the znode, if that was ephemeral."""
     removal_cause: str = ""
     """If the end of that session deleted the znode, a phrase such as "its session probably expired"."""
+    previous: PreviousValue | None = None
 
 
 class History(PastValues, frozen=True):

@@ -2,7 +2,8 @@ import { Task } from "@lit/task";
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, state } from "lit/decorators.js";
 import type { RecordingOverview } from "../api/endpoints";
-import { formatBytes, pluralize } from "../format/numbers";
+import { formatBytes, formatCount, pluralize } from "../format/numbers";
+import { getPathError, ROOT } from "../format/paths";
 import type { ViewState } from "../live/view";
 import { Dialog } from "../ui/dialog";
 import { saveFile } from "../ui/download";
@@ -19,6 +20,8 @@ const ESTIMATE_DEBOUNCE_MS = 300;
 const PLAYER_BYTES = 1_450_000;
 /** What a znode or a change adds to the file. Measured beside lock traffic, without data. */
 const ROW_BYTES = 300;
+/** This must match `MAX_ZNODES` in zkbridge/features/history/tree_playback.py. */
+const MAX_ZNODES = 20_000;
 const BASE64_EXPANSION = 4 / 3;
 
 const CONTENT_NOTE =
@@ -34,6 +37,8 @@ export class SaveDialog extends Dialog {
   @state() private from: string;
   @state() private to: string;
   @state() private includesData = false;
+  @state() private includesZnodes = true;
+  @state() private path = ROOT;
   @state() private receivedBytes = 0;
   @state() private savedFile: { name: string; bytes: number } | null = null;
   private readonly downloadAbort = new AbortController();
@@ -45,7 +50,7 @@ export class SaveDialog extends Dialog {
 
   private readonly form = new FormController(this, {
     describe: () => "Save",
-    isValid: () => this.range !== null,
+    isValid: () => this.range !== null && this.pathError === "",
     send: () => this.downloadFile(),
     onSuccess: ({ file, headers }) => {
       if (this.downloadAbort.signal.aborted) return;
@@ -77,9 +82,19 @@ export class SaveDialog extends Dialog {
     return from !== null && to !== null && from < to ? { from, to: to + 999 } : null;
   }
 
+  private get znodeCount(): number {
+    return this.initialView.status?.znodes ?? 0;
+  }
+
+  private get pathError(): string {
+    return this.includesZnodes ? getPathError(this.path) : "";
+  }
+
   private get estimatedBytes(): number {
     const overview = this.estimate.value;
-    const rowCount = (this.initialView.status?.znodes ?? 0) + (overview?.change_counts[0] ?? 0);
+    const rowCount = this.includesZnodes
+      ? Math.min(this.znodeCount, MAX_ZNODES) + (overview?.change_counts[0] ?? 0)
+      : 0;
     return PLAYER_BYTES + rowCount * ROW_BYTES + (overview?.size_bytes ?? 0) * BASE64_EXPANSION;
   }
 
@@ -101,7 +116,13 @@ export class SaveDialog extends Dialog {
     const isShowingPast = playback !== null;
     this.receivedBytes = 0;
     return this.services.api.request("GET", "/api/recording/file", {
-      query: { ...this.range!, at: isShowingPast ? displayedTime : undefined, data: this.includesData },
+      query: {
+        ...this.range!,
+        at: isShowingPast ? displayedTime : undefined,
+        data: this.includesData,
+        znodes: this.includesZnodes,
+        path: this.includesZnodes ? this.path : ROOT,
+      },
       file: true,
       onProgress: (bytes) => (this.receivedBytes = bytes),
       signal: this.downloadAbort.signal,
@@ -113,13 +134,14 @@ export class SaveDialog extends Dialog {
     const overview = this.estimate.value;
     // `change_counts` is a histogram of the changes. `loadOverview` requests a single bucket, which holds their total.
     const changeCount = overview?.change_counts[0] ?? 0;
-    const estimate = overview
-      ? html`<b>About ${formatBytes(this.estimatedBytes)}, with ${pluralize(changeCount, "change")}.</b> `
-      : nothing;
+    const size = formatBytes(this.estimatedBytes);
+    const isWholeTree = this.includesZnodes && this.path === ROOT;
+    const summary = isWholeTree ? `About ${size}, with ${pluralize(changeCount, "change")}.` : `Up to about ${size}.`;
+    const estimate = overview ? html`<b>${summary}</b> ` : nothing;
     const isLab = this.initialView.status?.lab;
     const fields = html`<h2 id="dialog-title">Save recording</h2>
       <p>Saves a standalone HTML file that plays offline in any browser.</p>
-      ${this.renderTimeField("From", "from")} ${this.renderTimeField("To", "to")}
+      ${this.renderTimeField("From", "from")} ${this.renderTimeField("To", "to")} ${this.renderZnodeChoice()}
       ${isLab ? nothing : this.renderDataChoice()}
       ${note("plain", html`${estimate}${isLab ? LAB_CONTENT_NOTE : CONTENT_NOTE}`)}
       ${this.form.isSubmitting ? html`<p role="status">${this.renderProgress()}</p>` : nothing}`;
@@ -141,6 +163,25 @@ export class SaveDialog extends Dialog {
     if (receivedBytes === 0) return "Collecting znodes…";
     const max = Math.max(this.estimatedBytes, receivedBytes);
     return html`<progress max=${max} value=${receivedBytes}></progress> ${formatBytes(receivedBytes)}`;
+  }
+
+  private renderZnodeChoice(): TemplateResult {
+    const description = "Servers, applications, health and events are always included.";
+    const choice = checkbox(
+      "Include znodes",
+      description,
+      this.includesZnodes,
+      (checked) => (this.includesZnodes = checked),
+    );
+    const tooLarge = `The tree has ${pluralize(this.znodeCount, "znode")}, and a file can have ${formatCount(MAX_ZNODES)}. Enter a subtree.`;
+    const pathField = textField({
+      label: "Subtree",
+      value: this.path,
+      hint: this.znodeCount > MAX_ZNODES ? tooLarge : "",
+      error: this.pathError,
+      onInput: (value) => (this.path = value),
+    });
+    return html`${choice} ${this.includesZnodes ? pathField : nothing}`;
   }
 
   private renderDataChoice(): TemplateResult {

@@ -64,6 +64,7 @@ UNLIKELY_TO_SUCCEED = {
 # Viewers may send these POST requests, which do not modify the cluster. They may cancel only their own diff jobs.
 VIEWER_OPERATIONS = {
     "POST /api/decode",
+    "POST /api/decode-batch",
     "POST /api/encode",
     "POST /api/jobs/diff",
     "POST /api/jobs/diff-file",

@@ -42,7 +42,7 @@ def recording_hub(hub: FakeHub, tmp_path: Path, settings: Any) -> FakeHub:
     hub.outcomes = {
         "recording.read": msgspec.to_builtins(EncodedSegment(10, 20, False, compress(segment))),
         "recording.overview": msgspec.to_builtins(RecordingOverview(-1_000, 20, [1], [], [], 1_000)),
-        "recording.tree": msgspec.to_builtins(RecordedTree(compress({"frames": []}), [])),
+        "recording.tree": msgspec.to_builtins(RecordedTree(compress({"frames": []}), b"")),
     }
     return hub
 
@@ -92,7 +92,7 @@ async def test_file_without_data_masks_passwords_in_names(
     frames = [{"at": 10, "topic": "events", "data": {"path": "/dubbo%3A%2F%2Fhost%3Fpassword%3DS3CR3T"}}]
     segment = {"begin": 10, "end": 20, "complete": False, "frames": frames}
     recording_hub.outcomes["recording.read"] = msgspec.to_builtins(EncodedSegment(10, 20, False, compress(segment)))
-    recording_hub.outcomes["recording.tree"] = msgspec.to_builtins(RecordedTree(compress({"frames": frames}), []))
+    recording_hub.outcomes["recording.tree"] = msgspec.to_builtins(RecordedTree(compress({"frames": frames}), b""))
     response = await operator.browser.get(f"/api/recording/file?from=13&to=18&data={data}")
     _, *lines, _ = b"".join([part async for part in response.streaming_content]).decode().partition(">")[2].split()
     assert ["S3CR3T" in str(decode_line(line)) for line in lines] == [data == "true"] * 2

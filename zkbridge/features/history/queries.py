@@ -48,6 +48,7 @@ from zkbridge.protocol.history import (
     History,
     PastChange,
     PastSubtreePage,
+    PreviousValue,
     ReadHistory,
     ReadPastSubtree,
     ReadValues,
@@ -171,6 +172,7 @@ class HistoryCommands:
             session=parse_session_id(session) if session else 0,
             include_owners=request.owners,
             include_data=request.data,
+            include_previous=request.data and request.previous,
             include_archive=request.include_archive,
         )
         changes: list[PastChange] = []
@@ -183,11 +185,18 @@ class HistoryCommands:
             result = msgspec.structs.replace(result, rows=rows)
         # Hidden paths are filtered out after the query, so that they behave exactly like paths that do not exist.
         rows = [row for row in result.rows if row.kind == "gap" or not self._hidden.hides(join(row.parent, row.name))]
-        writes = [locate_row(row) for row in rows if row.data is not None]
+        previous = {location: row for location, row in result.previous.items() if not self._hidden.hides(location[0])}
+        writes = [locate_row(row) for row in (*rows, *previous.values()) if row.data is not None]
         values = await self._access.check(request, writes, ACL_CHECK_TIMEOUT_SECONDS)
         for row in rows:
             is_write = row.kind in ("created", "data")
             change = to_past_change(row, values.get_missing_reason(locate_row(row), row.missing) if is_write else "")
+            if is_write and (earlier := previous.get(locate_row(row))):
+                reason = values.get_missing_reason(locate_row(earlier), earlier.missing)
+                version = None if earlier.version == -1 else earlier.version
+                change = msgspec.structs.replace(
+                    change, previous=PreviousValue(version, None if reason else earlier.data, reason)
+                )
             client = result.clients.get(row.session, "")
             is_archived = 0 < row.zxid <= result.horizon_zxid
             is_own = row.session in result.own_sessions

@@ -7,7 +7,7 @@ exported ones. The result is a sequence of *frames*, each of which holds a topic
 from __future__ import annotations
 
 import asyncio
-import gzip
+import io
 from collections import defaultdict, deque
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from itertools import groupby
@@ -42,9 +42,11 @@ from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Hex, Path
 from zkbridge.protocol.history import ReadValues
 from zkbridge.protocol.patch import Json, create_patch
+from zkbridge.protocol.prefixes import covers
 from zkbridge.protocol.topics import format_topic, parse_topic
-from zkbridge.protocol.tree_playback import ReadTree, RecordedTree
+from zkbridge.protocol.tree_playback import ReadTree, RecordedTree, open_compressor
 from zkbridge.protocol.znodes import Change, Changes
+from zkbridge.runtime.command_helpers import validate_path
 from zkbridge.runtime.dispatcher import Dispatcher
 
 MAX_ZNODES = 20_000
@@ -91,10 +93,12 @@ class TreePlaybackCommands:
         Raises:
             CommandError: The range is too large or unavailable, or read access to its values cannot be checked.
         """
+        validate_path(request.path or "/")
         first_ms, last_ms = (int(min(max(time_ms, 0.0), END_OF_TIME_MS)) for time_ms in (request.since, request.until))
         max_value_bytes = znode_topic.MAX_PREVIEW_BYTES if request.include_data else 0
+        limits = MAX_ZNODES, MAX_CHANGES, max_value_bytes, MAX_DATA_BYTES
         recording = await self._history.read_tree_and_changes(
-            ReadTreeAndChanges(first_ms, last_ms, MAX_ZNODES, MAX_CHANGES, max_value_bytes, MAX_DATA_BYTES)
+            ReadTreeAndChanges(first_ms, last_ms, *limits, path=request.path)
         )
         if recording.is_before_horizon:
             hint = "Choose a later start. Health shows how far back the history reaches."
@@ -105,8 +109,12 @@ class TreePlaybackCommands:
         ):
             if count > limit:
                 message = f"This time range has {count:,} {noun}. The limit for a recording file is {limit:,}."
-                raise CommandError("too-large", message, "Choose a shorter time range." if noun != "znodes" else "")
+                shorter = "a shorter time range or " if noun == "changes" else ""
+                raise CommandError("too-large", message, f"Choose {shorter}a smaller subtree, or leave the znodes out.")
         rows = [*recording.tree, *recording.rows]
+        shown_paths = (path for path in map(_path_of, rows) if not self._access.hidden.hides(path))
+        if (root := request.path) and root != "/" and not any(covers(root, path) for path in shown_paths):
+            raise CommandError("no-znode", "The history has no znode at this path in this time range.")
         writes = [locate_row(row) for row in rows if row.data]
         values = await self._access.check(ReadValues(), writes, SUBTREE_ACL_CHECK_TIMEOUT_SECONDS)
         if not values.is_live:
@@ -132,13 +140,20 @@ class TreePlaybackCommands:
 
         tree = [withhold_value(row) for row in _drop_superseded(recording.tree) if is_shown(row)]
         rows = [withhold_value(row) for row in recording.rows if is_shown(row)]
-        replayer = _TreeReplayer(self._create_detector, names, recording.counters)
-        replayer.start(tree, [entry for entry in recording.preceding_log if is_shown(entry.row)], at_ms)
-        for time_ms, batch in groupby(rows, lambda row: row.time_ms):
-            replayer.apply_changes(list(batch), time_ms)
-        replayer.expire_deleted(at_ms + END_OF_TIME_MS)
-        body = gzip.compress(b'{"frames":[' + b",".join(replayer.frames) + b"]}", mtime=0)
-        return RecordedTree(body, [to_past_change(row, row.missing) for row in (*tree, *rows) if row.is_listed])
+        body, log = io.BytesIO(), io.BytesIO()
+        with open_compressor(body) as output:
+            output.write(b'{"frames":[\n')
+            replayer = _TreeReplayer(self._create_detector, names, recording.counters, output)
+            replayer.start(tree, [entry for entry in recording.preceding_log if is_shown(entry.row)], at_ms)
+            for time_ms, batch in groupby(rows, lambda row: row.time_ms):
+                replayer.apply_changes(list(batch), time_ms)
+            replayer.expire_deleted(at_ms + END_OF_TIME_MS)
+            output.write(b"]}")
+        with open_compressor(log) as output:
+            for row in (*tree, *rows):
+                if row.is_listed:
+                    output.write(msgspec.json.encode(to_past_change(row, row.missing)) + b"\n")
+        return RecordedTree(body.getvalue(), log.getvalue())
 
 
 def _drop_superseded(tree: Sequence[Row]) -> list[Row]:
@@ -160,7 +175,7 @@ def _path_of(row: Row) -> Path:
 
 
 class _TreeReplayer:
-    """Apply changes to a separate tree, and append the resulting topic frames to ``frames``.
+    """Apply changes to a separate tree, and write the resulting topic frames to ``output``.
 
     The ``children`` topic contains all children of a znode, unordered. The front end sorts and pages them.
     """
@@ -169,11 +184,13 @@ class _TreeReplayer:
         self,
         create_detector: Callable[[TreeReader], OrderedGroupDetector],
         names: Mapping[int, str],
-        counters: Mapping[Path, Counters],
+        counters: dict[Path, Counters],
+        output: io.BufferedIOBase,
     ) -> None:
-        self.frames: list[bytes] = []
+        self._output = output
+        self._separator = b""
         self._names = names
-        self._counters = dict(counters)
+        self._counters = counters
         self._tree = Tree()
         # The log from which the `children` topic is built. It includes changes from before the time range, which are
         # needed to highlight recently changed znodes.
@@ -185,9 +202,11 @@ class _TreeReplayer:
         self._children = ChildrenTopic(self._tree, self._full_log, self._detector, self._owner_name)
         # The last row of each kind, for every existing znode.
         self._states: dict[Path, dict[str, Row]] = {}
-        self._child_rows: dict[Path, Json] = {}
-        # The last emitted value of each topic.
-        self._latest: dict[str, Json] = {}
+        # These two hold what was emitted last, as JSON, which takes a fraction of the memory of dictionaries. A topic
+        # that is missing from `_latest` gets its complete value again.
+        self._child_rows: dict[Path, dict[str, bytes]] = {}
+        self._latest: dict[str, bytes] = {}
+        self._changes: Json = {}
         # The deletion time of each deleted child that is still displayed.
         self._deletion_times_ms: deque[int] = deque()
         self._now_ms = 0
@@ -217,10 +236,15 @@ class _TreeReplayer:
         for path in self._states:
             self._emit_znode(path)
             self._emit_children(path, self._tree.names(path))
+            # Most znodes never change. A parent's next frame must be a patch, because it lists only changed children.
+            del self._latest[format_topic("znode", path=path)]
+            if not self._child_rows[path]:
+                del self._child_rows[path], self._latest[format_topic("children", path=path)]
         value = changes.build_changes(
             parse_topic(CHANGES_TOPIC), self._range_log, self._tree, self._authors, self._owner_name
         )
-        self._emit(CHANGES_TOPIC, {"changes": {}} | msgspec.to_builtins(value))
+        self._changes = {"changes": {}} | msgspec.to_builtins(value)
+        self._write_frame(CHANGES_TOPIC, "data", self._changes)
 
     def apply_changes(self, rows: Sequence[Row], time_ms: int) -> None:
         """Apply changes that share a timestamp, and emit frames for the affected topics."""
@@ -328,19 +352,21 @@ class _TreeReplayer:
         del value["order"]
         child_rows = self._child_rows.setdefault(path, {})
         rows = value.pop("rows")
-        changed = create_patch({name: child_rows[name] for name in names if name in child_rows}, rows)
-        for name in names:
-            child_rows.pop(name, None)
-        child_rows |= rows
+        changed = create_patch(
+            {name: msgspec.json.decode(child_rows.pop(name)) for name in names if name in child_rows}, rows
+        )
+        child_rows |= {name: msgspec.json.encode(row) for name, row in rows.items()}
         self._emit(format_topic("children", path=path), value, {"rows": changed})
 
     def _emit_changes(self, new: Changes) -> None:
         """Emit a frame that appends the ``new`` changes."""
-        previous = self._latest[CHANGES_TOPIC]
+        previous = self._changes
         merged = {**previous["changes"], **msgspec.to_builtins(new.changes)}
         for old in list(merged)[:-CHANGES_TOPIC_LIMIT]:
             del merged[old]
-        self._emit(CHANGES_TOPIC, {**previous, "changes": merged, "last_id": new.last_id, "writes": new.writes})
+        self._changes = {**previous, "changes": merged, "last_id": new.last_id, "writes": new.writes}
+        if patch := create_patch(previous, self._changes):
+            self._write_frame(CHANGES_TOPIC, "patch", patch)
 
     def _emit(self, key: str, value: Json, field_patches: Json | None = None) -> None:
         """Emit a frame if the topic's value has changed.
@@ -348,13 +374,16 @@ class _TreeReplayer:
         The caller can leave large fields out of ``value`` and pass their precomputed patches in ``field_patches``,
         keyed by field name.
         """
-        previous = self._latest.get(key)
+        previous = msgspec.json.decode(self._latest.get(key, b"null"))
         patch = value if previous is None else create_patch(previous, value)
         for name, changed in (field_patches or {}).items():
             if changed or previous is None:
                 patch = {**patch, name: changed}
         if patch:
-            frame_type = "data" if previous is None else "patch"
-            frame = {"at": self._now_ms, "topic": key, frame_type: patch}
-            self.frames.append(msgspec.json.encode(frame))
-            self._latest[key] = value
+            self._write_frame(key, "data" if previous is None else "patch", patch)
+            self._latest[key] = msgspec.json.encode(value)
+
+    def _write_frame(self, key: str, frame_type: str, value: Json) -> None:
+        frame = msgspec.json.encode({"at": self._now_ms, "topic": key, frame_type: value})
+        self._output.write(self._separator + frame + b"\n")
+        self._separator = b","

@@ -20,7 +20,7 @@ PRIVATE = Cluster("vault", "zk", "Vault", private=True)
 EXEMPT_ENDPOINTS = {
     *("/api/users/{action}", "/api/tokens", "/api/tokens/{id}"),
     *("/api/jobs/diff", "/api/jobs/diff-file", "/api/jobs/diff-history", "/api/jobs/{id}/cancel"),
-    *("/api/decode", "/api/encode", "/api/identity", "/api/ensemble/preview"),
+    *("/api/decode", "/api/decode-batch", "/api/encode", "/api/identity", "/api/ensemble/preview"),
 }
 BODIES = {
     "/api/jobs/copy": {"path": "/a", "to": "/b", "cluster": "dev"},

@@ -162,3 +162,14 @@ async def test_text_is_encoded_in_requested_encoding(viewer: SignedInUser, decod
     assert rejected.status_code == 400
     assert "line 2, column 2" in rejected.json()["problem"]["message"]
     assert (await viewer.post("/api/encode", {"text": "a", "as": "gzip"})).status_code == 400
+
+
+async def test_batch_ends_early_at_its_size_limit(
+    viewer: SignedInUser, decoders: DecodingService, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("dashboard.api.decoders.MAX_BATCH_CHARS", 5)
+    values = [{"data": {"encoding": "text", "value": text}} for text in ("one", "two", "three")]
+    response = await viewer.post("/api/decode-batch", {"values": values})
+    assert [value["text"] for value in response.json()["values"]] == ["one", "two"]
+    refusal = await viewer.post("/api/decode-batch", {"values": values * 100})
+    assert "The limit is 200 items" in refusal.json()["problem"]["message"]

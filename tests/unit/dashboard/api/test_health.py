@@ -109,7 +109,7 @@ async def test_silencing_requires_an_existing_problem_a_reason_and_a_valid_durat
     for invalid in ({"reason": " "}, {"reason": "x" * 501}, {"duration_seconds": 0}, {"duration_seconds": 10**9}):
         response = await operator.post("/api/silences", make_silence(CRITICAL.id) | invalid)
         assert problem(response) == "bad-request"
-        assert f"$.{next(iter(invalid))}" in response.json()["problem"]["message"]
+        assert next(iter(invalid)) in response.json()["problem"]["message"]
     assert not hub.calls
 
 

@@ -436,6 +436,7 @@ async def test_openapi_document_lists_all_paths(anonymous: Browser) -> None:
     schema = (await anonymous.get("/api/openapi.json")).json()
     assert set(schema["paths"]) == {
         "/api/decode",
+        "/api/decode-batch",
         "/api/decoded",
         "/api/decoders",
         "/api/encode",

@@ -410,7 +410,7 @@ class Deployment:
         urls["/api/applications/table"] += [f"/api/applications/table?path={area.kafka}" for area in AREAS_WITH_KAFKA]
         urls[canary.STREAM] = [f"{canary.STREAM}?path=/&recursive=true&after=0x1"]
         urls["/api/export"] += [f"/api/export?path={root}&before=0x7fffffffffffffff" for root in ("/", *roots)]
-        urls["/api/history"] += ["/api/history?path=/&recursive=true&limit=1000"]
+        urls["/api/history"] += ["/api/history?path=/&recursive=true&limit=1000&previous=true"]
         urls["/api/find"] += [f"/api/find?path=/&data=e&at={at}" for at in self.timestamps_ms[1:]]
         urls[RECORDING_FILE] = [
             f"{RECORDING_FILE}?from={since}&to={self.timestamps_ms[-1]}&data={data}"

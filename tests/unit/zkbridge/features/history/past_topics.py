@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gzip
 from collections.abc import Collection
 from pathlib import Path
 from typing import Any
@@ -13,18 +14,23 @@ from zkbridge.features.applications.detector import OrderedGroupDetector
 from zkbridge.features.history.change_store import ChangeStore
 from zkbridge.features.history.messages import Row
 from zkbridge.features.history.point_in_time import PointInTimeCommands
-from zkbridge.features.history.queries import ValueAccess
+from zkbridge.features.history.queries import HistoryCommands, ValueAccess
 from zkbridge.features.history.tree_playback import TreePlaybackCommands
 from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import Znode, name_of, pack, parent_of
-from zkbridge.protocol.history import ReadTopic
+from zkbridge.protocol.history import PastChange, ReadTopic
 from zkbridge.protocol.schema import TOPIC_VALUES
 from zkbridge.protocol.topics import format_topic
+from zkbridge.protocol.tree_playback import RecordedTree
 
 
 def row(ms: int, kind: str, path: str, data: bytes | None = None, **fields: Any) -> Row:
     return Row(ms, 0, ms, kind, parent_of(path), name_of(path), data=data, **fields)  # type: ignore[arg-type]
+
+
+def read_log(tree: RecordedTree) -> list[PastChange]:
+    return msgspec.json.Decoder(PastChange).decode_lines(gzip.decompress(tree.log))
 
 
 class PastTopics:
@@ -43,6 +49,7 @@ class PastTopics:
         history = read_directly(store)
         access = ValueAccess(history, tree, PathFilter(["/hidden"], ["/secret"]), recheck)
         self.command = PointInTimeCommands(history, access, OrderedGroupDetector, lambda session: "")
+        self.commands = HistoryCommands(history, access)
         self.playback = TreePlaybackCommands(history, access, OrderedGroupDetector, lambda session: "")
 
     async def read_topic(self, topic: str, at: int, **parameters: str | int) -> Any:

@@ -13,12 +13,14 @@ from typing import Any
 import msgspec
 import pytest
 
-from tests.unit.zkbridge.features.history.past_topics import PastTopics, row
+from tests.unit.zkbridge.features.history.past_topics import PastTopics, read_log, row
+from zkbridge.features.history import tree_playback
 from zkbridge.features.history.messages import (
     GAP_NUMBER,
     Row,
 )
 from zkbridge.features.history.tree_playback import CHANGES_TOPIC
+from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.editing import OPEN_ACL
 from zkbridge.protocol.patch import apply_patch
 from zkbridge.protocol.topics import format_topic
@@ -92,7 +94,7 @@ async def test_only_selected_and_visible_values_are_exported(
     paths = ("/", "/hidden", "/secret", "/unreadable", "/a")
     exporter.store.writer.append([row(ms, "created", path, b"value") for ms, path in enumerate(paths, 10)], 20)
     result = await exporter.playback.read(ReadTree(12, 20, include_data))
-    values = {change.path: change.data for change in result.log}
+    values = {change.path: change.data for change in read_log(result)}
     assert values == {"/": expected, "/secret": None, "/unreadable": None, "/a": expected}
 
 
@@ -102,4 +104,22 @@ async def test_values_that_were_replaced_before_the_range_are_not_exported(tmp_p
     deleted = [row(4, "created", "/b"), row(5, "data", "/b", b"old"), row(6, "deleted", "/b"), row(7, "created", "/b")]
     exporter.store.writer.append([row(1, "created", "/"), *overwritten, *deleted], 20)
     result = await exporter.playback.read(ReadTree(10, 20, include_data=True))
-    assert [change.data for change in result.log if change.data] == [b"new"]
+    assert [change.data for change in read_log(result) if change.data] == [b"new"]
+
+
+async def test_tree_above_the_limit_can_be_saved_in_part(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(tree_playback, "MAX_ZNODES", 4)
+    exporter = PastTopics(tmp_path)
+    paths = ["/", "/a", "/a/b", "/a/b/c", "/a/bb", "/z"]
+    rows = [row(10 + number, "created", path, b"") for number, path in enumerate(paths)]
+    rows += [row(2_000, "created", "/a/b/new", b""), row(2_001, "created", "/z/new", b"")]
+    exporter.store.writer.append([Row(0, GAP_NUMBER, 5, "gap"), *rows], 60_000)
+    with pytest.raises(CommandError) as refusal:
+        await exporter.playback.read(ReadTree(1_000, 5_000))
+    assert "subtree" in refusal.value.info.hint
+    for path, expected in (("/a/b", [*paths[:4], "/a/b/new"]), (None, ["/"])):
+        assert [
+            change.path for change in read_log(await exporter.playback.read(ReadTree(1_000, 5_000, path=path)))
+        ] == expected
+    with pytest.raises(CommandError, match="no znode"):
+        await exporter.playback.read(ReadTree(1_000, 5_000, path="/typo"))

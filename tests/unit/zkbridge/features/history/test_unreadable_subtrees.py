@@ -7,6 +7,7 @@ from collections.abc import Collection
 
 import pytest
 
+from tests.unit.zkbridge.features.history.past_topics import read_log
 from tests.unit.zkbridge.features.history.support import NOW, read_directly, row
 from zkbridge.features.applications.detector import OrderedGroupDetector
 from zkbridge.features.history import messages
@@ -77,7 +78,7 @@ class History:
             outputs.append(await self.topics.topic(ReadTopic(topic, NOW + 5)))
         for since_ms in (NOW + 5, NOW + 12, NOW + 30):
             file = await self.playback.read(ReadTree(since_ms, NOW + 50, include_data=True))
-            outputs += [gzip.decompress(file.body), file.log]
+            outputs += [gzip.decompress(file.body), read_log(file)]
         return repr(outputs)
 
 
@@ -116,7 +117,7 @@ async def test_deletion_after_an_unlock_can_be_undone_by_anybody(store: ChangeSt
 async def test_access_is_never_listed_or_counted_as_changes(store: ChangeStore, horizon: int) -> None:
     history = History(store, UNLOCKED, Znode(czxid=2))
     file = await history.playback.read(ReadTree(NOW + 5, NOW + 50))
-    assert [change.access for change in file.log if change.at > NOW + 5] == ["lost", "regained"]
+    assert [change.access for change in read_log(file) if change.at > NOW + 5] == ["lost", "regained"]
     if horizon:
         evict(store, horizon)
     page = await history.commands.read(ReadHistory("/", recursive=True, since=NOW + 5, include_archive=True))
