@@ -90,7 +90,6 @@ nav:
       - reference/api.md
       - reference/curl.md
       - reference/protocol.md
-      - reference/messages.md
       - reference/export-format.md
       - reference/cli.md
       - reference/compatibility.md
@@ -102,7 +101,6 @@ nav:
       - development/glossary.md
       - development/testing.md
       - development/benchmarks.md
-      - development/soak-test.md
-      - development/fault-test.md
+      - development/fault-tests.md
       - development/documentation.md
       - development/releasing.md

@@ -2,6 +2,17 @@
 
 Each message is encoded with MessagePack and preceded by its length as a 4-byte big-endian integer. The receiver
 validates messages with a typed `msgspec.msgpack.Decoder`, so a message can never run code or have an unexpected shape.
+
+The history process, the decoders, the tracing proxy, and the lab's supervisor, classroom and relay all use this format.
+Three things deliberately differ:
+
+- Each owner starts its own process, because the lifetimes differ. A decoder is killed when it times out, the history
+  process must outlive the bridge to finish writing, and the launcher restarts the others. Only the launcher's children
+  start a session (``setsid``). When one exits, the launcher records the rest of its session as orphans, and waits for
+  those before it reports a stop (``launcher/run_dir.py``).
+- The lab's nodes append JSON lines to the process log instead. The log must survive restarts of the bridge, and it
+  orders the records of all processes.
+- The Apprise worker handles one request and exits, so it needs no framing.
 """
 
 from __future__ import annotations

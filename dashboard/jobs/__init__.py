@@ -14,4 +14,9 @@ Each compares both sides through `transfer_steps`, lets the `planner` decide abo
 The jobs are implemented in `delete`, `filtered_delete`, `transfer`, `restore`, `undo`, `upload`, `move`, `acls`,
 `compare` and `directory_diff`. `sources` reads their input. The file formats are implemented in `export_format`,
 `other_formats` and `zip_format`.
+
+``operation.py`` runs a ``SubtreeOperation`` either as a dry run, which saves its steps in pages (``plan.py``), or to
+apply them. ``applier.py`` compares each batch with the plan just before it writes it. docs/operations/data-safety.md
+states the rule, and ``tests/integration/dashboard/test_plans.py`` checks it against another client's writes. Add each
+new operation to that test.
 """

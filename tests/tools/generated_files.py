@@ -17,7 +17,7 @@ import django
 from django.conf import settings
 
 from dashboard.cli import config_reference
-from dashboard.management import endpoint_schema, message_reference
+from dashboard.management import endpoint_schema
 from tests import ROOT
 from tests.integration.upgrades import formats, support
 from tests.tools import cli_reference
@@ -78,7 +78,6 @@ def render_files() -> Iterator[tuple[Path, str]]:
     yield ROOT / "static/src/live/protocol.schema.json", json.dumps(schema.build_schema(), indent=1) + "\n"
     yield ROOT / "static/src/api/endpoints.schema.json", render_endpoint_schema()
     yield ROOT / "static/test/playback/windows.json", children_fixture.render()
-    yield ROOT / "docs/reference/messages.md", message_reference.render()
     yield ROOT / "docs/reference/configuration.md", config_reference.render()
     cli_page = ROOT / "docs/reference/cli.md"
     yield cli_page, cli_reference.render(cli_page.read_text("utf-8"))

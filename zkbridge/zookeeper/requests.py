@@ -7,6 +7,14 @@ serializers. The exceptions are requests that kazoo does not support and request
 kazoo's parsers are not used, because they accept truncated data, fail on names that are not UTF-8, and unpack every
 Stat. The parsers in this module return Stats and znodes *packed*, that is, as raw bytes (see `PackedZnode`). They raise
 `MalformedReplyError` or `struct.error` if a reply is truncated.
+
+- kazoo provides the error codes, permission bits and digest IDs, and the handshake in both directions. It encodes
+  ``auth``, ``sasl``, ``exists``, ``getData``, ``getChildren``, ``getACL``, ``setData``, ``check``, ``sync``,
+  ``reconfig`` and ``closeSession``.
+- The bridge encodes the requests that kazoo lacks: ``addWatch``, ``checkWatches``, ``removeWatches``, ``multiRead``,
+  ``createContainer``, ``createTTL``, ``getAllChildrenNumber``, ``getEphemerals`` and ``whoAmI``. It also encodes
+  ``create2`` and ``setACL``, because kazoo sends the empty ID of an ``auth`` entry as null, and ``delete`` and
+  ``multi``, because large jobs need them faster.
 """
 
 from __future__ import annotations

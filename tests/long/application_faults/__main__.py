@@ -1,4 +1,4 @@
-"""Run the fault test of applications, or check the records of earlier runs. See docs/development/fault-test.md."""
+"""Run the fault test of applications, or check the records of earlier runs. See docs/development/fault-tests.md."""
 
 from __future__ import annotations
 

@@ -1,4 +1,26 @@
-"""Compare Zooscope's reports about an application with the probe's writes, and with the application's own view."""
+"""Compare Zooscope's reports about an application with the probe's writes, and with the application's own view.
+
+The *limit* is the sum of the session timeout, the transition (10 s, or 1 minute for Patroni's switchover), the pending
+period (15 s) and a tolerance of 10 s. That is 53 s for Kafka, and 65 s for the others.
+
+- ``outage``: Writes to a target never fail for longer than the limit without a critical problem of the application, or
+  a critical incident that names it.
+- ``alarm``: A critical problem of the application appears, on the page or at the webhook, only if a write failed within
+  the limit before.
+- ``update``: An alert of the application is repeated at the same severity only during a fault or just after it, and at
+  most once a minute.
+- ``recovery``: Within 90 s of a recovery, the application's problems and all critical ones have resolved, and two
+  minutes later, the webhook knows that its critical alerts have ended. The warning about unstable leadership may
+  remain.
+- ``members``: The leader and the members are the application's own, after each recovery and at the end of each fault of
+  75 s or more that spares a member. A disagreement must persist for 15 s.
+- ``failovers``: Each fault adds as many failovers as the application has recorded. After a loss of the quorum, several
+  may count as one.
+
+An outage is exempt only if its fault is in ``BLIND_SPOTS``, which the guide must list. The time for which that fault
+leaves no trace then replaces the session timeout. The report lists each exemption.
+``tests/unit/harnesses/test_application_fault_checks.py`` shows that each check can fail.
+"""
 
 from __future__ import annotations
 

@@ -38,7 +38,7 @@ RECOVERY_TIMEOUT_SECONDS = 360
 
 # Within the session timeout, close to it, beyond it, and so long that an outage must be reported.
 _DURATIONS_SECONDS = (3, 20, 45, 75, 75)
-# docs/development/fault-test.md explains the kinds. "two" is the leader and a follower.
+# The package's docstring explains the kinds. "two" is the leader and a follower.
 _TARGETS = ("leader", "leader", "follower", "two", "two", "all")
 KINDS = {
     "kill": Kind(3, _TARGETS, _DURATIONS_SECONDS),

@@ -1,4 +1,31 @@
-"""Compare Zooscope's reports with the truth. docs/development/fault-test.md lists the checks and their tolerances."""
+"""Compare Zooscope's reports with the truth.
+
+Each violation is *false*, *missed*, a *duplicate* or a *disagreement*, and is printed with its check and its fault.
+
+- ``event``: Every event about a server, a leader or the quorum is true, including its role, epoch and duration, and is
+  reported once. The true time is between ``earliest`` and ``at``, or at most 5 s before ``at`` if there is no
+  ``earliest``.
+- ``leader``: Every leader that serves for 5 s while Zooscope can reach it is reported, with a time within 5 s of its
+  election. If Zooscope could not reach it then, the 5 s begin when it can.
+- ``outage``: Every period of more than 15 s without a commit, while Zooscope runs, has exactly one incident and a
+  critical notification. So does every restore. The incident that a notification names exists.
+- ``notification``: A critical notification follows only an outage, lost contact with all serving servers, lost data, or
+  a digest mismatch in that server's own log. A warning about a server follows only a fault of that server or its path,
+  one about frequent restarts only as many real ones, and one about expired sessions only an outage that outlasts the
+  probing client's 40 s sessions. Only a restart of Zooscope repeats a notification.
+- ``resolution``: No problem resolves in an incident, at the webhook or on the page while it persists. The page is not
+  healthy after 15 s of an outage.
+- ``recovery``: Within 90 s of a recovery, the page and the webhook show it. A guided restart never stops for that long.
+- ``agreement``: The page, ``/api/health``, ``/api/overview``, ``/api/clusters`` and ``/metrics`` have the same status
+  and problems after each fault, and at the end of each 30 s fault.
+
+``zooscope doctor`` takes part in the comparison during 30 s faults, restores and outages with a restart of Zooscope,
+and after every tenth fault. A *standalone* doctor, which cannot ask the running Zooscope, must find the servers and the
+ensemble as unavailable as the page does, or have the status ``unknown`` during a fault.
+
+If a leader hangs or is cut off, writes stop at once, but the servers give it up only after ``syncLimit``. The quorum
+may be reported lost at any time in between, and the duration of the outage may be counted from there.
+"""
 
 from __future__ import annotations
 

@@ -24,7 +24,7 @@ class Kind(NamedTuple):
     variants: tuple[str, ...] = ("",)
 
 
-# docs/development/fault-test.md explains the targets and the variants.
+# The package's docstring explains the targets and the variants.
 KINDS = {
     "kill": Kind(2, ANY_TARGET),
     "hang": Kind(3, ("leader", *ANY_TARGET)),

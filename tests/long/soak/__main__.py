@@ -1,4 +1,4 @@
-"""Run the long soak test. See docs/development/soak-test.md."""
+"""Run the long soak test. See docs/development/fault-tests.md."""
 
 from __future__ import annotations
 

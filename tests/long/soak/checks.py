@@ -1,6 +1,6 @@
 """The invariants of the soak test. Each check returns a list of violations.
 
-Each violation starts with the name of its invariant (see docs/development/soak-test.md):
+Each violation starts with the name of its invariant:
 
 - tree: The mirrored tree equals the reference tree, which is read directly from ZooKeeper.
 - topic: The topic values match the reference tree.

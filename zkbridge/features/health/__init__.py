@@ -14,4 +14,13 @@
 `thresholds` and `trend` turn measurements into severities and forecasts. `tracker` follows each resulting problem from
 pending to resolved, and `holds` keeps it open while a recovery is unproven. `incidents` and `silences` are stored
 beside the problems, `subjects` resolves the names in a silence, and `report` combines everything into what users see.
+
+Problems are ranked once, in ``report``, which also derives the status. Lists are cut only after ranking, and
+notifications receive the whole list.
+
+A problem resolves only if its check observes a recovery. ``holds.py`` delays that after a data loss or a split brain. A
+dismissed or expired problem is *closed* instead: it leaves the list without being resolved. ``silences.py`` only marks
+problems, so it affects neither the status nor the incidents.
+
+The check of applications observes an absence like any other condition, so it is never unconfirmed for being gone.
 """

@@ -39,4 +39,30 @@ The other modules:
   `bursts` groups the changes that a user can choose from.
 - Time travel: `frame_recorder` records topic values as frames in SQLite (`frame_store`). `markers` derives the markers
   on the time travel bar.
+
+Queries rely on the changes being complete after one horizon, so retention never makes holes in them. It copies rare
+versions to a separate archive instead (``features/history/archive.py``). Before it removes the rows that restrict a
+version, it stores their effect in that version. A query that groups by path first narrows the paths with
+``features/history/lifetimes.py``, because a full history has millions of names. All stores count ages by
+``storage/expiry.py``.
+
+Every query sorts rows by zxid, and then by a number that repeats the order of the events. Before ZooKeeper 3.9, some
+zxids are *estimates*, which are upper bounds. The recorder holds such a row until the mirror has handled every event up
+to its bound, and lowers the bound to the zxid of the next event (``features/history/row_order.py``). That usually takes
+one batch, and the live view does not wait for it. If a gap begins first, the row is dropped, and reconciliation finds
+the change. A list of changes ends at the tree's zxid, so nothing is inserted before a row that a client has seen. It
+also ends at the *watermark*, up to which the history is complete. That does not pass a gap that has not been
+reconciled.
+
+An ACL that is read later goes into the existing row of the znode's creation or last ACL change
+(``features/history/acl_recorder.py``), if the ``czxid`` and ``aversion`` match. The archive, retention and purging
+therefore need not know about it. Password digests come only from such reads, so the servers decide which ones Zooscope
+may keep.
+
+If an ensemble goes back to an earlier zxid, the recorder changes no stored row, and ``features/history/set_aside.py``
+moves the files once the loss is accepted.
+
+Bridges do not share their stores, and can order the same changes differently. A change ID is therefore used as a
+position only if this history has that exact row (``features/history/change_ids.py``). Otherwise a client that resumes
+gets a gap marker, and then some changes again.
 """

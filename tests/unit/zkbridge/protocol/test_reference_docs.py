@@ -11,7 +11,6 @@ import pytest
 
 from dashboard.core.errors import HTTP_STATUS
 from dashboard.live import browser_connection, consumer, hub
-from dashboard.management import message_reference
 from tests import ROOT
 from zkbridge.protocol import topics
 from zkbridge.protocol.frames import (
@@ -40,21 +39,13 @@ SECTIONS = read_sections("reference/protocol.md")
 API = read_sections("reference/api.md")
 
 
-def test_message_reference_is_up_to_date() -> None:
-    assert (ROOT / "docs/reference/messages.md").read_text() == message_reference.render(), "Run: make schemas"
-
-
-def test_message_reference_lists_the_fields_of_the_json_schema() -> None:
-    sections = read_sections("reference/messages.md")
-    for name, definition in build_schema()["definitions"].items():
-        defaults = dict(re.findall(r"^\| `(\w+)` \|[^|]+\| ([^|]+) \|", sections[name], re.MULTILINE))
-        tags = {"op", "type"} - defaults.keys()
-        assert defaults.keys() == definition["properties"].keys() - tags
-        assert {field for field in defaults if defaults[field] == "always"} == set(definition["required"]) - tags
+def test_reference_lists_every_connection_state() -> None:
+    states = re.findall(r"^\| `([a-z-]+)` \|", SECTIONS["Connection states"], re.MULTILINE)
+    assert sorted(states) == sorted(build_schema()["definitions"]["Status"]["properties"]["state"]["enum"])
 
 
 def test_reference_lists_every_topic_and_parameter() -> None:
-    rows = dict(re.findall(r"^\| `(\w+)` \|(.*)\| \[", SECTIONS["Topics"], re.MULTILINE))
+    rows = dict(re.findall(r"^\| `(\w+)` \|(.*)\| `\w+` \|$", SECTIONS["Topics"], re.MULTILINE))
     assert rows.keys() == topics.TOPIC_PARAMETERS.keys()
     for name, parameters in topics.TOPIC_PARAMETERS.items():
         documented = set(re.findall(r"`(\w+)`", rows[name])) & set().union(*topics.TOPIC_PARAMETERS.values())
