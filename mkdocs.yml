@@ -71,7 +71,6 @@ nav:
       - operations/alerts.md
       - operations/metrics.md
       - operations/high-availability.md
-      - operations/capacity.md
       - operations/overhead.md
       - operations/on-demand.md
       - operations/backups.md

@@ -1,10 +1,11 @@
 """Update the option tables of docs/reference/cli.md from the commands' declarations. ``make schemas`` runs this.
 
 The rest of the page is written by hand. A command's table is the one that starts with `TABLE_START`, below the heading
-that is the command's name.
+that is the command's name. An option that many commands have is described once, under `SHARED_HEADING`.
 """
 
 import re
+from collections import Counter
 from collections.abc import Iterator
 
 import click
@@ -13,6 +14,8 @@ from dashboard.cli.main import zooscope
 from dashboard.management.reference_pages import render_table
 
 TABLE_START = "| Option |"
+SHARED_HEADING = "Shared options"
+MIN_SHARING_COMMANDS = 3
 
 # Every client command has these options, so the page describes them once.
 CLIENT_OPTIONS = ("cluster", "format")
@@ -25,7 +28,11 @@ _AS_CODE = r"`\1`"
 
 def render(page: str) -> str:
     """Return the page with current tables. Raise `SystemExit` if a table is missing, or belongs to no command."""
-    tables = {name: table for name, command in walk_commands(zooscope) if (table := _render_options(command))}
+    rows_by_command = {name: rows for name, command in walk_commands(zooscope) if (rows := _list_options(command))}
+    counts = Counter(row for rows in rows_by_command.values() for row in rows)
+    shared = {row for row, count in counts.items() if count >= MIN_SHARING_COMMANDS}
+    tables = {name: _render_options(rows, shared) for name, rows in rows_by_command.items()}
+    tables[SHARED_HEADING] = _render_options(sorted(shared, key=lambda row: _get_long_name(row[0])), set())
     sections = []
     for section in re.split(r"^(?=#+ )", page, flags=re.MULTILINE):
         name = section.partition("\n")[0].lstrip("# ")
@@ -49,14 +56,25 @@ def walk_commands(group: click.Group, *path: str) -> Iterator[tuple[str, click.C
             yield from walk_commands(command, *path, name)
 
 
-def _render_options(command: click.Command) -> str:
+def _render_options(rows: list[tuple[str, str]], shared: set[tuple[str, str]]) -> str:
+    own = [row for row in rows if row not in shared]
+    if names := [f"`{_get_long_name(row[0])}`" for row in rows if row in shared]:
+        own.append((", ".join(names), "[Shared](#shared-options)"))
+    return render_table(("Option", "Description"), own)
+
+
+def _get_long_name(declaration: str) -> str:
+    return re.findall(r"--[a-z-]+", declaration)[0]
+
+
+def _list_options(command: click.Command) -> list[tuple[str, str]]:
     context = click.Context(command)
     rows = []
     for option in command.params:
         is_client_option = option.name in CLIENT_OPTIONS and not option.expose_value
         if isinstance(option, click.Option) and not is_client_option and (record := option.get_help_record(context)):
             rows.append((f"`{record[0]}`".replace("|", "\\|"), _describe(option, context)))
-    return render_table(("Option", "Description"), rows) if rows else ""
+    return rows
 
 
 def _describe(option: click.Option, context: click.Context) -> str:
