@@ -2,6 +2,12 @@
 
 After each change, Zooscope must show the leader and the members that the application itself reports. Each step prints
 a line with its result, and a step in which Zooscope is wrong does not end the scenario.
+
+The scenario starts two members of each role, restarts each in turn, kills the leader, kills all, and starts them again.
+It checks the alerts too. It needs Linux, and fails if a daemon listens on an address other than loopback.
+
+To add an application, write its POM in ``daemons/poms/``, and add ``jars-NAME`` to ``suite.toml``. Then write a
+subclass of ``Cluster`` that starts a member and asks who leads, and list it in ``CLUSTERS``.
 """
 
 from __future__ import annotations
