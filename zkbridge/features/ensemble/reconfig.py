@@ -71,7 +71,7 @@ _UNREACHABLE_HINT = (
     "shows that it follows the leader."
 )
 
-_WILDCARD_HOSTS = ("", "0.0.0.0", "::")
+WILDCARD_HOSTS = ("", "0.0.0.0", "::")
 
 _SERVER_ID_PATTERN = re.compile(r"[1-9]\d{0,2}", re.ASCII)
 _VOTING_ROLES = ("leading", "following", "standalone")
@@ -419,7 +419,7 @@ def _addresses(spec: ServerSpec) -> Iterator[tuple[str, int]]:
     yield spec.host.lower(), spec.quorum_port
     yield spec.host.lower(), spec.election_port
     if spec.client_port:
-        is_wildcard = spec.client_host in _WILDCARD_HOSTS
+        is_wildcard = spec.client_host in WILDCARD_HOSTS
         yield (spec.host if is_wildcard else spec.client_host).lower(), spec.client_port
 
 
@@ -527,7 +527,7 @@ class ReconfigCommands:
 
         The quorum and election ports are not probed, because they may stay closed until the server has joined.
         """
-        host = spec.host if spec.client_host in _WILDCARD_HOSTS else spec.client_host
+        host = spec.host if spec.client_host in WILDCARD_HOSTS else spec.client_host
         try:
             status = await query_srvr(host, spec.client_port, PROBE_TIMEOUT_SECONDS, tls=self._tls)
         except FourLetterWordError as error:
@@ -620,21 +620,21 @@ def _build_result(change: MembershipChange, config: DynamicConfig, reconciled: b
 
 def _matches_change(config: DynamicConfig, change: MembershipChange) -> bool:
     """Return whether ``config`` is the result of ``change``, rather than of another client's change."""
-    expected = {server_id: _normalize_spec(spec) for server_id, spec in change.after.items()}
+    expected = {server_id: normalize_spec(spec) for server_id, spec in change.after.items()}
     return config.version > change.before.version and _normalized_specs(config) == expected
 
 
 def _normalized_specs(config: DynamicConfig) -> dict[str, ServerSpec]:
-    return {server_id: _normalize_spec(spec) for server_id, spec in config.specs.items()}
+    return {server_id: normalize_spec(spec) for server_id, spec in config.specs.items()}
 
 
-def _normalize_spec(spec: ServerSpec) -> ServerSpec:
+def normalize_spec(spec: ServerSpec) -> ServerSpec:
     """Normalize the hosts of ``spec``, so that different spellings of one host compare equal.
 
     Callers need the hosts to tell servers apart. If two users add different servers with the same ID, they usually
     choose the same ports too.
     """
-    is_wildcard = spec.client_host in _WILDCARD_HOSTS
+    is_wildcard = spec.client_host in WILDCARD_HOSTS
     client_host = "" if is_wildcard else _normalize_host(spec.client_host)
     return msgspec.structs.replace(spec, host=_normalize_host(spec.host), client_host=client_host)
 
