@@ -9,7 +9,8 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 
-from zkbridge.features.ensemble.reconfig import JoiningServer, ReconfigCommands
+from zkbridge.features.ensemble.reconfig import ReconfigCommands
+from zkbridge.features.ensemble.reconfig_plan import JoiningServer
 from zkbridge.lab import rpc
 from zkbridge.lab.client import LabClient, LabError
 from zkbridge.model.dynamic_config import DynamicConfig, parse_config

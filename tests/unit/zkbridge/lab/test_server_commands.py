@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from zkbridge.features.ensemble.reconfig import JoiningServer
+from zkbridge.features.ensemble.reconfig_plan import JoiningServer
 from zkbridge.lab import rpc, server_commands
 from zkbridge.lab.client import LabError
 from zkbridge.lab.server_commands import LabServerCommands

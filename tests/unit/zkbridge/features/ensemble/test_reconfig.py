@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from zkbridge.features.ensemble.reconfig import (
+from zkbridge.features.ensemble.reconfig_plan import (
     InvalidChangeError,
     JoiningServer,
     MembershipChange,
