@@ -39,7 +39,7 @@ HEX = r"[0-9a-f]{32}"
 LATCH = rf"_c_{UUID}-latch-{SEQUENCE}"
 
 # Matches a pattern segment that contains no regular expression syntax.
-_LITERAL = re.compile(r"[\w-]+")
+LITERAL = re.compile(r"[\w-]+")
 
 _ABSENT = Znode()
 # Lists of znodes are truncated to this length, because a declaration's functions take about 50 µs per znode and cannot
@@ -612,7 +612,7 @@ class Declaration(msgspec.Struct, frozen=True, eq=False):
 
 @lru_cache(256)
 def _fixed_names(declaration: Declaration) -> frozenset[str]:
-    return frozenset(filter(_LITERAL.fullmatch, map(name_of, declaration.patterns.split())))
+    return frozenset(filter(LITERAL.fullmatch, map(name_of, declaration.patterns.split())))
 
 
 @lru_cache(256)
@@ -624,7 +624,7 @@ def _owned_path_patterns(declaration: Declaration) -> list[re.Pattern[str]]:
     prefixes = {re.escape(child) for child in declaration.owned_children}
     for pattern in f"{declaration.patterns} {declaration.anchors}".split():
         names = pattern.split("/")
-        literal_index = next((i for i, name in enumerate(names, 1) if _LITERAL.fullmatch(name)), 0)
+        literal_index = next((i for i, name in enumerate(names, 1) if LITERAL.fullmatch(name)), 0)
         prefixes.add("/".join(names[:literal_index]).replace(".+", "[^/]+"))
     return [re.compile(f"{prefix}(?:/|\\Z)", re.DOTALL) for prefix in sorted(prefixes - {""})]
 
@@ -642,7 +642,7 @@ class PatternIndex(Generic[Value]):
         values_by_pattern: dict[str, list[Value]] = {}
         for pattern, value in entries:
             names = pattern.split("/")
-            literal_index = next((i for i, name in enumerate(reversed(names)) if _LITERAL.fullmatch(name)), None)
+            literal_index = next((i for i, name in enumerate(reversed(names)) if LITERAL.fullmatch(name)), None)
             if literal_index is not None:
                 regex = re.compile(pattern.replace(".+", "[^/]+"), re.DOTALL)
                 key = (literal_index, names[-1 - literal_index])
@@ -750,7 +750,7 @@ def _list_prefixes(patterns: Iterable[str]) -> set[str]:
         names = pattern.split("/")
         for length in range(1, len(names) + 1):
             prefix = names[:length]
-            if length == 1 or any(map(_LITERAL.fullmatch, prefix)):
+            if length == 1 or any(map(LITERAL.fullmatch, prefix)):
                 prefixes.add("/".join(prefix))
     return prefixes
 
@@ -759,7 +759,7 @@ def expand_pattern(tree: TreeReader, path: str, pattern: str) -> list[str]:
     """Return the paths of all znodes under ``path`` that match a pattern."""
     matches = [path]
     for name in pattern.split("/"):
-        if _LITERAL.fullmatch(name):
+        if LITERAL.fullmatch(name):
             matches = [join(parent, name) for parent in matches if name in tree.names(parent)]
         else:
             is_match = re.compile(name, re.DOTALL).fullmatch
