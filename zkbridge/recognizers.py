@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from zkbridge.features.applications.declaration_index import expand_pattern
 from zkbridge.features.applications.declarations import (
     SEQUENCE,
     UUID,
@@ -18,7 +19,6 @@ from zkbridge.features.applications.declarations import (
     Declaration,
     ReadContext,
     ZnodeView,
-    expand_pattern,
 )
 from zkbridge.features.applications.failures import FailureLog
 from zkbridge.features.applications.plugins import add_checks

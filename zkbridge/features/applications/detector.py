@@ -16,13 +16,8 @@ from functools import lru_cache
 
 from zkbridge.features.applications.brief_locks import GENERIC_LOCKS, NewContenders
 from zkbridge.features.applications.budget import CpuBudget
-from zkbridge.features.applications.declarations import (
-    Declaration,
-    DeclarationIndex,
-    Interfaces,
-    ReadContext,
-    expand_pattern,
-)
+from zkbridge.features.applications.declaration_index import DeclarationIndex, expand_pattern
+from zkbridge.features.applications.declarations import Declaration, Interfaces, ReadContext
 from zkbridge.features.applications.decoding import MAX_DECODED_BYTES
 from zkbridge.features.applications.dependencies import DependencyTracker
 from zkbridge.features.applications.failures import FailureLog

@@ -6,12 +6,8 @@ import re
 from collections.abc import Mapping
 
 from zkbridge.features.applications import course
-from zkbridge.features.applications.declarations import (
-    Declaration,
-    DeclarationIndex,
-    ReadContext,
-    ZnodeView,
-)
+from zkbridge.features.applications.declaration_index import DeclarationIndex
+from zkbridge.features.applications.declarations import Declaration, ReadContext, ZnodeView
 from zkbridge.features.applications.dependencies import DependencyTracker
 from zkbridge.features.applications.failures import FailureLog
 from zkbridge.features.applications.group_builder import GroupBuilder, build_failed_group

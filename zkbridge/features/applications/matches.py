@@ -11,10 +11,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Set
 
-from zkbridge.features.applications.declarations import (
-    Declaration,
-    DeclarationIndex,
-)
+from zkbridge.features.applications.declaration_index import DeclarationIndex
+from zkbridge.features.applications.declarations import Declaration
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.znode import name_of, parent_of

@@ -16,13 +16,8 @@ from typing import Any, Literal, get_args, get_origin, get_type_hints
 
 import msgspec
 
-from zkbridge.features.applications.declarations import (
-    ApplicationStatus,
-    Declaration,
-    DeclarationIndex,
-    PatternIndex,
-    ZnodeView,
-)
+from zkbridge.features.applications.declaration_index import DeclarationIndex, PatternIndex
+from zkbridge.features.applications.declarations import ApplicationStatus, Declaration, ZnodeView
 from zkbridge.features.applications.tables import Row, Table
 from zkbridge.protocol.application_tables import STATUS_COLUMN
 from zkbridge.protocol.groups import GroupKind

@@ -16,13 +16,8 @@ from typing import NamedTuple
 
 import msgspec
 
-from zkbridge.features.applications.declarations import (
-    Declaration,
-    PatternIndex,
-    ReadContext,
-    ZnodeView,
-    expand_pattern,
-)
+from zkbridge.features.applications.declaration_index import PatternIndex, expand_pattern
+from zkbridge.features.applications.declarations import Declaration, ReadContext, ZnodeView
 from zkbridge.features.applications.tables import Row, RowQuery, Steps, make_sort_key, select_rows, split_into_steps
 from zkbridge.mirror.tree import Difference, TreeReader
 from zkbridge.model.visibility import ancestors

@@ -10,12 +10,8 @@ from collections.abc import Mapping, Set
 from typing import Any
 
 from zkbridge.features.applications.budget import CpuBudget
-from zkbridge.features.applications.declarations import (
-    Declaration,
-    DeclarationIndex,
-    ZnodeView,
-    expand_pattern,
-)
+from zkbridge.features.applications.declaration_index import DeclarationIndex, expand_pattern
+from zkbridge.features.applications.declarations import Declaration, ZnodeView
 from zkbridge.features.applications.dependencies import DependencyTracker
 from zkbridge.features.applications.failures import FailureLog
 from zkbridge.features.applications.required_znodes import RequiredZnodes

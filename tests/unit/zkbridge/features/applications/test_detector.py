@@ -17,7 +17,7 @@ from hypothesis import strategies as st
 
 from tests.support.results import numbers_in
 from tests.unit.zkbridge.features.applications.support import build_tree, put_znode, run_detector
-from zkbridge.features.applications.declarations import DeclarationIndex
+from zkbridge.features.applications.declaration_index import DeclarationIndex
 from zkbridge.features.applications.detector import ApplicationDetector
 from zkbridge.features.applications.members import MAX_MEMBERS
 from zkbridge.features.applications.registry import DECLARATIONS
