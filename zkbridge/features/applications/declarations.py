@@ -12,7 +12,7 @@ from __future__ import annotations
 import contextlib
 import math
 import re
-from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence, Set
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache
 from typing import Any, NamedTuple
 
@@ -20,6 +20,7 @@ import msgspec
 
 from zkbridge.common import protobuf
 from zkbridge.features.applications.decoding import JsonDecoder
+from zkbridge.features.applications.interfaces import Interfaces
 from zkbridge.features.applications.roles import MIN_CONTEST_MS, Role
 from zkbridge.features.applications.tables import Row, Table
 from zkbridge.mirror.tree import TreeReader
@@ -408,28 +409,6 @@ def _extract_strings(message: bytes, depth: int = 4) -> Iterator[str]:
                 yield text
             elif depth:
                 yield from _extract_strings(value, depth - 1)
-
-
-class Interfaces(NamedTuple):
-    """What a Dubbo registry shows now. Each key is a version and group of an interface, such as 'group/org.Shop:1.0'.
-
-    The key '*/org.Shop:*' stands for the instances that provide the interface, because their versions are unknown.
-    """
-
-    # The keys that providers' URLs match, and those of instances, each with one of their applications.
-    providers: Mapping[str, str] = {}
-    # The keys that have a provider of any kind, including '*/org.Shop:*' if any version has, and
-    # those for which Zooscope cannot tell.
-    provided: Set[str] = frozenset()
-    unknown: Set[str] = frozenset()
-    # The keys that have consumers but no provider, each with the key of its interface's instances.
-    unprovided: Mapping[str, str] = {}
-    # Those of them whose znodes show that their interface has had a provider.
-    once_provided: Set[str] = frozenset()
-    # The applications that provide something.
-    applications: Set[str] = frozenset()
-    # The keys that have consumers.
-    consumed: Set[str] = frozenset()
 
 
 class ApplicationStatus(NamedTuple):

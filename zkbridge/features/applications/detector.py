@@ -17,12 +17,13 @@ from functools import lru_cache
 from zkbridge.features.applications.brief_locks import GENERIC_LOCKS, NewContenders
 from zkbridge.features.applications.budget import CpuBudget
 from zkbridge.features.applications.declaration_index import DeclarationIndex, expand_pattern
-from zkbridge.features.applications.declarations import Declaration, Interfaces, ReadContext
+from zkbridge.features.applications.declarations import Declaration, ReadContext
 from zkbridge.features.applications.decoding import MAX_DECODED_BYTES
 from zkbridge.features.applications.dependencies import DependencyTracker
 from zkbridge.features.applications.failures import FailureLog
 from zkbridge.features.applications.group_builder import GroupBuilder, mark_deferred
 from zkbridge.features.applications.group_reader import GroupReader
+from zkbridge.features.applications.interfaces import Interfaces
 from zkbridge.features.applications.known import WHOLE_TREE, KnownApplications
 from zkbridge.features.applications.ledger import ROLE, Ledger
 from zkbridge.features.applications.matches import MatchIndex

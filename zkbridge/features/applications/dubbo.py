@@ -18,7 +18,8 @@ from urllib.parse import unquote
 from msgspec.structs import replace
 
 from zkbridge.common.abbreviation import abbreviate_key
-from zkbridge.features.applications.declarations import ApplicationStatus, Declaration, Interfaces, ZnodeView
+from zkbridge.features.applications.declarations import ApplicationStatus, Declaration, ZnodeView
+from zkbridge.features.applications.interfaces import Interfaces
 from zkbridge.features.applications.recipes import SERVICE_DISCOVERY
 from zkbridge.features.applications.tables import Row, Table
 from zkbridge.model.text import format_count

@@ -14,14 +14,9 @@ import msgspec
 
 from zkbridge.common.abbreviation import format_hash
 from zkbridge.features.applications.deadlines import Deadlines
-from zkbridge.features.applications.declarations import (
-    ApplicationStatus,
-    Declaration,
-    Interfaces,
-    ReadContext,
-    ZnodeView,
-)
+from zkbridge.features.applications.declarations import ApplicationStatus, Declaration, ReadContext, ZnodeView
 from zkbridge.features.applications.dependencies import DependencyTracker
+from zkbridge.features.applications.interfaces import Interfaces
 from zkbridge.features.applications.known import KnownApplications
 from zkbridge.features.applications.ledger import APPLICATION, ROLE, Demand, Ledger
 from zkbridge.features.applications.matches import MatchIndex

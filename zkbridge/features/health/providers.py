@@ -1,7 +1,7 @@
 """Find the Dubbo interfaces that have lost their providers, and the applications that they belonged to.
 
 Consumers can register for an interface that has never been provided, so a missing provider is an outage only if
-Zooscope remembers it. `zkbridge.features.applications.declarations.Interfaces` describes the keys. A registry has these
+Zooscope remembers it. `zkbridge.features.applications.interfaces.Interfaces` describes the keys. A registry has these
 kinds of entries in the ledger:
 
     interface          A key that has had a provider. It is a part of the problem of its owner, the application.
@@ -22,9 +22,9 @@ from functools import partial
 from msgspec.structs import replace
 
 from zkbridge.common.abbreviation import abbreviate_key
-from zkbridge.features.applications.declarations import Interfaces
 from zkbridge.features.applications.detector import ApplicationDetector
 from zkbridge.features.applications.dubbo import REGISTRY, get_interface_key
+from zkbridge.features.applications.interfaces import Interfaces
 from zkbridge.features.applications.ledger import (
     CONSUMER,
     DROPPED_INTERFACE,
