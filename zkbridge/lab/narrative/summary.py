@@ -414,15 +414,16 @@ class SummaryBuilder:
             chain.is_final = True
             self.version += 1
             return
+        writer = EntryWriter(self._correlator, self._initial_state, self._chains, self._outage_chain())
         if chain.category == "initial":
-            is_pending = self._write_initial_state(sentence, chain)
+            is_pending = writer.write_initial_state(sentence, chain)
         else:
-            self._write_events(sentence, chain)
+            writer.write_events(sentence, chain)
             if self._has_skipped_changes(chain):
                 sentence.text(" These counts are incomplete: too many znodes changed at once.")
             if chain is self._outage_chain():
-                self._write_outage(sentence, chain)
-            is_pending = self._write_resulting_state(sentence, chain)
+                writer.write_outage(sentence, chain)
+            is_pending = writer.write_resulting_state(sentence, chain)
         is_open = is_pending or (chain.category != "initial" and now - chain.latest_at <= SETTLE_MS)
         end = None if is_open else max((mark.at for mark in sentence.marks), default=chain.latest_at)
         if chain.category == "initial" and not self._is_startup_over:
@@ -455,12 +456,28 @@ class SummaryBuilder:
             chain.entry = msgspec.structs.replace(chain.entry, parts=parts, markers=marks)
             self.version += 1
 
-    def _write_events(self, sentence: Sentence, chain: EventChain) -> None:
+
+class EntryWriter:
+    """Put a chain into words. ``outage`` is the one of ``chains`` that reports the current loss of quorum, if any."""
+
+    def __init__(
+        self,
+        correlator: EventCorrelator,
+        initial_state: InitialState,
+        chains: list[EventChain],
+        outage: EventChain | None,
+    ) -> None:
+        self._correlator = correlator
+        self._initial_state = initial_state
+        self._chains = chains
+        self._outage = outage
+
+    def write_events(self, sentence: Sentence, chain: EventChain) -> None:
         """Describe the chain's events in chronological order."""
         writer = ClauseWriter(sentence, self._correlator)
         clauses = self._group_into_clauses(chain)
         # The description of an outage takes the place of one clause.
-        max_clauses = MAX_CLAUSES - 1 if chain is self._outage_chain() else MAX_CLAUSES
+        max_clauses = MAX_CLAUSES - 1 if chain is self._outage else MAX_CLAUSES
         for optional_type in _OPTIONAL_EVENTS:
             if len(clauses) > max_clauses:
                 remaining = [events for events in clauses if not isinstance(events[0], optional_type)]
@@ -533,7 +550,7 @@ class SummaryBuilder:
         if ev.QuorumLost not in last_quorum_events:
             return events
         is_standalone = self._correlator.quorum is not None and self._correlator.quorum.size == 1
-        if is_standalone or chain is self._outage_chain():
+        if is_standalone or chain is self._outage:
             # Omit the quorum and leadership events. They do not apply to a standalone server, and an ongoing outage is
             # described by `_write_outage`.
             implied = (*_IMPLIED_BY_QUORUM_LOSS, ev.QuorumLost, ev.QuorumRestored, ev.ServerLeading)
@@ -593,7 +610,7 @@ class SummaryBuilder:
 
     # Describing the resulting state
 
-    def _write_resulting_state(self, sentence: Sentence, chain: EventChain) -> bool:
+    def write_resulting_state(self, sentence: Sentence, chain: EventChain) -> bool:
         """Describe the state after the chain's events, and return whether an outcome is still pending."""
         events = [event for event in chain.events if not is_implied(event)]
         is_pending = False
@@ -721,7 +738,7 @@ class SummaryBuilder:
             if not any(isinstance(event, ev.QuorumRestored) for event in events):
                 sentence.text(f" {format_detail(quorum_loss)}")
             return is_disconnected
-        if chain is self._outage_chain():
+        if chain is self._outage:
             return True
         ensemble_state = Sentence()
         is_pending = self._write_ensemble_leader(ensemble_state, chain, quorum)
@@ -734,7 +751,7 @@ class SummaryBuilder:
             chain.ensemble_state = ensemble_state
         return is_pending or is_disconnected
 
-    def _write_outage(self, sentence: Sentence, chain: EventChain) -> None:
+    def write_outage(self, sentence: Sentence, chain: EventChain) -> None:
         """State that there is no quorum, and why."""
         if (quorum := self._correlator.quorum) is None:
             return
@@ -783,7 +800,7 @@ class SummaryBuilder:
             sentence.text(" ").server(correlator.leader_id).text(f" is {adverb} the quorum leader.")
         return False
 
-    def _write_initial_state(self, sentence: Sentence, chain: EventChain) -> bool:
+    def write_initial_state(self, sentence: Sentence, chain: EventChain) -> bool:
         """Describe the cluster as Zooscope found it, and return whether the bridge is still connecting."""
         correlator = self._correlator
         initial = self._initial_state
