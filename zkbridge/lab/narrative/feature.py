@@ -9,10 +9,11 @@ from zkbridge.features.applications.feature import GroupChanges
 from zkbridge.features.applications.names import ManagedClient
 from zkbridge.lab.faults_topic import LabTopicState
 from zkbridge.lab.narrative import types as ev
+from zkbridge.lab.narrative.chains import InitialState
 from zkbridge.lab.narrative.correlator import EventCorrelator, session_end_cause
 from zkbridge.lab.narrative.descriptions import format_sentence, is_implied
 from zkbridge.lab.narrative.diagram import LabDiagram
-from zkbridge.lab.narrative.summary import InitialState, SummaryBuilder
+from zkbridge.lab.narrative.summary import SummaryBuilder
 from zkbridge.lab.narrative.timeline import TimelineBuilder
 from zkbridge.lab.narrative.traced_clients import TracedClientNarrator
 from zkbridge.lab.narrative.types import Event
