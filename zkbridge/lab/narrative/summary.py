@@ -73,7 +73,7 @@ _FLAPPING_EVENTS = (
     ev.BridgeReconnected,
 )
 
-_ENSEMBLE_EVENTS = (
+ENSEMBLE_EVENTS = (
     ev.ServerDown,
     ev.ServerLooking,
     ev.ServerLeading,
@@ -94,7 +94,7 @@ _STARTUP_EVENTS = (
     ev.LeaderElected,
     ev.LeaderAcknowledged,
     ev.ClientReconnected,
-    *(kind for kind in _ENSEMBLE_EVENTS if kind not in (ev.ServerDown, ev.QuorumLost)),
+    *(kind for kind in ENSEMBLE_EVENTS if kind not in (ev.ServerDown, ev.QuorumLost)),
 )
 
 # If an entry has too many clauses, these event types are dropped in the listed order. The timeline still shows them.
@@ -518,7 +518,7 @@ class EntryWriter:
         events = [event for event in chain.events if not is_implied(event)]
         is_pending = False
         involves_ensemble = any(
-            event.subject.startswith("server-") or isinstance(event, _ENSEMBLE_EVENTS) for event in events
+            event.subject.startswith("server-") or isinstance(event, ENSEMBLE_EVENTS) for event in events
         )
         if not involves_ensemble:
             for subject in dict.fromkeys(event.subject for event in events if is_node(event.subject)):
