@@ -54,7 +54,7 @@ VariableName = Annotated[
     str, Meta(pattern=r"^([A-Za-z_][A-Za-z0-9_]{0,99})?\Z", title="the name of an environment variable")
 ]
 ZnodePaths = Annotated[tuple[str, ...], Meta(title="a list of znode paths")]
-_HISTORY_SIZE_VALUES = f"an integer from {HISTORY_SIZE_MB_RANGE[0]} to {HISTORY_SIZE_MB_RANGE[-1]}, or 0"
+HISTORY_SIZE_VALUES = f"an integer from {HISTORY_SIZE_MB_RANGE[0]} to {HISTORY_SIZE_MB_RANGE[-1]}, or 0"
 
 
 class Tls(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -187,7 +187,7 @@ class Cluster(msgspec.Struct, frozen=True, omit_defaults=True):
     history_dir: LocalPath = ""
     """Directory for the history (znode changes, time travel, events, incidents and charts) and edited rules.
     Defaults to a subdirectory of Zooscope's home directory."""
-    history_size_mb: Annotated[int, Meta(title=_HISTORY_SIZE_VALUES)] = DEFAULT_HISTORY_SIZE_MB
+    history_size_mb: Annotated[int, Meta(title=HISTORY_SIZE_VALUES)] = DEFAULT_HISTORY_SIZE_MB
     """Disk limit of the history, in millions of bytes. With 0, only edited rules are stored."""
     history_retention_days: Annotated[int, Meta(ge=RETENTION_DAYS_RANGE[0], le=RETENTION_DAYS_RANGE[-1])] = (
         DEFAULT_RETENTION_DAYS
@@ -542,7 +542,7 @@ def _check_cluster(cluster: Cluster) -> None:
             message = "is hidden on this cluster, so it cannot be monitored. Move the rule to a cluster that shows it."
             raise _InvalidKeyError(message, "path", f"{_ALERTS}.{name}")
     if cluster.history_size_mb and cluster.history_size_mb not in HISTORY_SIZE_MB_RANGE:
-        raise _InvalidKeyError(f"must be {_HISTORY_SIZE_VALUES}.", "history_size_mb")
+        raise _InvalidKeyError(f"must be {HISTORY_SIZE_VALUES}.", "history_size_mb")
     if cluster.digest_file and cluster.digest_env:
         raise _InvalidKeyError("cannot be combined with digest_file.", "digest_env")
     if cluster.learner == "tls" and cluster.tls is None:
