@@ -17,15 +17,8 @@ from msgspec.structs import replace
 from dashboard import environment
 from dashboard.environment import General, SingleSignOn, read_secret_file
 from dashboard.paths import get_home, get_selected_state_dir
-from zkbridge.common.clusters import (
-    Cluster,
-    ConfigError,
-    format_location,
-    from_variables,
-    is_redis_url,
-    parse_clusters,
-    reject_cluster_variables,
-)
+from zkbridge.common.cluster_parsing import format_location, from_variables, parse_clusters, reject_cluster_variables
+from zkbridge.common.clusters import Cluster, ConfigError, is_redis_url
 from zkbridge.common.config_file import decode, parse_document
 from zkbridge.common.connections import FILE_VARIABLE, SOCKET_VARIABLE
 from zkbridge.common.extras import describe_missing_extra

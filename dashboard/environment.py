@@ -19,7 +19,8 @@ import msgspec
 from msgspec import Meta
 
 from dashboard.core import addresses
-from zkbridge.common.clusters import SECRET_VARIABLES, Cluster, ConfigError, get_variable_name, list_cluster_variables
+from zkbridge.common.cluster_parsing import SECRET_VARIABLES, get_variable_name, list_cluster_variables
+from zkbridge.common.clusters import Cluster, ConfigError
 from zkbridge.common.config_fields import InvalidFieldError, convert_fields
 from zkbridge.common.extras import describe_missing_extra
 

@@ -15,7 +15,8 @@ from prometheus_client import CollectorRegistry, Gauge, write_to_textfile
 
 from dashboard.cli import clusters, flags, variables
 from dashboard.cli.reporting import EXIT_PROBLEMS, interrupt_on_termination
-from zkbridge.common.clusters import ConfigError, format_location, from_variables
+from zkbridge.common.cluster_parsing import format_location, from_variables
+from zkbridge.common.clusters import ConfigError
 from zkbridge.datadir.backup import (
     BackupError,
     QuorumPort,

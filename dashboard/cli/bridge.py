@@ -15,7 +15,8 @@ from dashboard.configuration import Role, load_clusters, resolve_redis_url
 from dashboard.paths import get_selected_state_dir
 from zkbridge import files
 from zkbridge.bridge import Bridge, BridgeConfig, Extension
-from zkbridge.common.clusters import Cluster, get_variable_name, select_cluster
+from zkbridge.common.cluster_parsing import get_variable_name
+from zkbridge.common.clusters import Cluster, select_cluster
 from zkbridge.features.notifications.notifier import NotificationConfig
 from zkbridge.features.notifications.receivers import ignore_netrc
 from zkbridge.features.tracing.feature import ProxyConfig

@@ -11,19 +11,15 @@ from dashboard.cli import variables
 from dashboard.configuration import get_file, load_clusters, resolve_redis_url
 from dashboard.paths import get_home
 from zkbridge.common.alert_rules import resolve_routes
-from zkbridge.common.clusters import (
+from zkbridge.common.cluster_parsing import (
     SECRET_VARIABLES,
     WEBHOOK_VARIABLE,
-    Cluster,
-    ConfigError,
-    Heartbeat,
     format_location,
     get_variable_name,
-    is_valid_url,
     list_cluster_variables,
     reject_cluster_variables,
-    select_cluster,
 )
+from zkbridge.common.clusters import Cluster, ConfigError, Heartbeat, is_valid_url, select_cluster
 from zkbridge.features.notifications.notifier import NotificationConfig
 from zkbridge.features.notifications.receivers import (
     AppriseReceiver,

@@ -13,7 +13,7 @@ from dashboard import environment
 from dashboard.cli.main import zooscope
 from dashboard.core.field_docstrings import read_field_docstrings, unwrap
 from dashboard.management.reference_pages import render_table
-from zkbridge.common import clusters
+from zkbridge.common import cluster_parsing, clusters
 from zkbridge.common.config_fields import describe_type
 from zkbridge.launcher.ports import DEFAULT_PORT_RANGE
 
@@ -142,12 +142,12 @@ def render() -> str:
     flags = {variable: option.flag for variable, option in options.items()}
     subtables = [
         f"### `[clusters.NAME.{name}]`\n\n{unwrap(struct.__doc__ or '')}\n\n{_render_cluster_table(struct, name, {})}"
-        for name, struct in clusters.SUBTABLES.items()
+        for name, struct in cluster_parsing.SUBTABLES.items()
     ]
     receiver_rows = [(_code(key), *cells) for key, *cells in _describe_fields(clusters.Receiver)]
     receiver_table = render_table(("Key", "Default", "Description"), receiver_rows)
     subtables.append(f"### `[clusters.NAME.receivers.RECEIVER]`\n\n{clusters.Receiver.__doc__}\n\n{receiver_table}")
-    cluster_variables = {*clusters.list_cluster_variables(), "ZOOSCOPE_NAME"}
+    cluster_variables = {*cluster_parsing.list_cluster_variables(), "ZOOSCOPE_NAME"}
     option_rows = [
         (_code(flag), _code(variable), ", ".join(map(_code, commands)), _code(default), summary)
         for variable, (flag, summary, default, commands) in options.items()
@@ -158,7 +158,7 @@ def render() -> str:
         general=_render_variable_table(environment.General),
         postgres_options=", ".join(map(_code, ("host", *environment.POSTGRES_OPTIONS))),
         sso=_render_variable_table(environment.SingleSignOn),
-        max_clusters=clusters.MAX_CLUSTERS,
+        max_clusters=cluster_parsing.MAX_CLUSTERS,
         cluster=_render_cluster_table(clusters.Cluster, "", flags),
         subtables="\n\n".join(subtables),
         lab_ports=f"{DEFAULT_PORT_RANGE[0]}-{DEFAULT_PORT_RANGE[-1]}",
@@ -180,7 +180,7 @@ def _collect_options() -> dict[str, _Option]:
 
 
 def _render_variable_table(struct: type[msgspec.Struct]) -> str:
-    rows = [(_code(clusters.get_variable_name(key)), *cells) for key, *cells in _describe_fields(struct)]
+    rows = [(_code(cluster_parsing.get_variable_name(key)), *cells) for key, *cells in _describe_fields(struct)]
     return render_table(("Variable", "Default", "Description"), rows)
 
 
@@ -189,7 +189,7 @@ def _render_cluster_table(struct: type[msgspec.Struct], subtable: str, flags: di
     for key, *cells in _describe_fields(struct):
         if key == "name":  # This field comes from the TOML table's header, so users cannot set it as a key.
             continue
-        variable = clusters.get_variable_name("name" if key == "title" else key, subtable)
+        variable = cluster_parsing.get_variable_name("name" if key == "title" else key, subtable)
         names = (flags.get(variable, ""), variable if variable in environment.KNOWN_VARIABLES else "")
         rows.append((_code(key), "<br>".join(_code(name) for name in names if name), *cells))
     return render_table(("Key", "Flag and variable" if flags else "Variable", "Default", "Description"), rows)

@@ -21,7 +21,7 @@ from dashboard.cli.reporting import (
     interrupt_on_termination,
     write_report,
 )
-from zkbridge.common.clusters import from_variables
+from zkbridge.common.cluster_parsing import from_variables
 from zkbridge.datadir.check import check
 from zkbridge.datadir.compare import Comparison
 from zkbridge.datadir.files import (

@@ -20,7 +20,8 @@ from dashboard.cli import clusters, flags, variables
 from dashboard.cli.reporting import EXIT_ERROR, EXIT_PROBLEMS, Progress, get_report_width, write_report
 from dashboard.configuration import get_file, read_config_file
 from dashboard.paths import get_home, get_selected_state_dir
-from zkbridge.common.clusters import Cluster, ConfigError, get_variable_name, select_cluster
+from zkbridge.common.cluster_parsing import get_variable_name
+from zkbridge.common.clusters import Cluster, ConfigError, select_cluster
 from zkbridge.doctor.addresses import add_silent_addresses
 from zkbridge.doctor.examination import Doctor, list_unchecked_applications
 from zkbridge.doctor.report import SCAN_FLAGS, format_text

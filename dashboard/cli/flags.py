@@ -14,7 +14,8 @@ import click
 
 from dashboard.cli.reporting import format_examples
 from zkbridge.common import clusters
-from zkbridge.common.clusters import ConfigError, get_variable_name
+from zkbridge.common.cluster_parsing import get_variable_name
+from zkbridge.common.clusters import ConfigError
 
 Decorator = Callable[[Callable[..., Any]], Callable[..., Any]]
 

@@ -16,7 +16,8 @@ from dashboard.cli import variables
 from dashboard.configuration import Configuration, Role, activate, get_file, load, read_config_file
 from dashboard.imports import loading_modules
 from dashboard.paths import get_home, get_selected_state_dir
-from zkbridge.common.clusters import Cluster, ConfigError, get_variable_name
+from zkbridge.common.cluster_parsing import get_variable_name
+from zkbridge.common.clusters import Cluster, ConfigError
 from zkbridge.launcher import state_layout
 from zkbridge.launcher.run_dir import STATE_DIRECTORY, HomeDirectoryError, find_web_dirs, is_in_use
 from zkbridge.launcher.site import CONFIG_FILE

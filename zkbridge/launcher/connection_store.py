@@ -17,16 +17,8 @@ from msgspec.structs import replace
 
 from zkbridge import files
 from zkbridge.common import config_file
-from zkbridge.common.clusters import (
-    Cluster,
-    ConfigError,
-    Receiver,
-    from_variables,
-    get_variable_name,
-    is_valid_url,
-    parse_clusters,
-    read_variables,
-)
+from zkbridge.common.cluster_parsing import from_variables, get_variable_name, parse_clusters, read_variables
+from zkbridge.common.clusters import Cluster, ConfigError, Receiver, is_valid_url
 from zkbridge.common.config_file import Table
 from zkbridge.common.connections import (
     AddConnection,

@@ -20,7 +20,8 @@ import msgspec
 import psutil
 
 from zkbridge import files
-from zkbridge.common.clusters import Cluster, list_cluster_variables
+from zkbridge.common.cluster_parsing import list_cluster_variables
+from zkbridge.common.clusters import Cluster
 from zkbridge.common.connections import FILE_VARIABLE
 from zkbridge.launcher import browser, readiness
 from zkbridge.launcher.ports import NoFreePortError, listen_from

@@ -24,7 +24,7 @@ from tests.tools.benchmarks.metrics import Metric
 from tests.tools.benchmarks.runner import Rounds
 from tests.tools.benchmarks.viewers import TOPICS, write_load
 from tests.unit.dashboard.live.redis_server import RedisServer
-from zkbridge.common.clusters import parse_clusters
+from zkbridge.common.cluster_parsing import parse_clusters
 
 WEB_PROCESS_COUNT = 50
 WARMUP_SECONDS = 10.0

@@ -9,17 +9,8 @@ import pytest
 
 from tests import ROOT
 from zkbridge.common.alert_rules import Rule
-from zkbridge.common.clusters import (
-    MAX_CLUSTERS,
-    Cluster,
-    ConfigError,
-    Receiver,
-    Sasl,
-    Tls,
-    from_variables,
-    parse_clusters,
-    select_cluster,
-)
+from zkbridge.common.cluster_parsing import MAX_CLUSTERS, from_variables, parse_clusters
+from zkbridge.common.clusters import Cluster, ConfigError, Receiver, Sasl, Tls, select_cluster
 from zkbridge.protocol.alerts import Route
 
 FULL_CONFIG = """
