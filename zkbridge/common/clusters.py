@@ -1,7 +1,6 @@
-"""Cluster configuration, from a file or from environment variables.
+"""The settings of a cluster. `zkbridge.common.cluster_parsing` reads them.
 
-The configuration holds no passwords or digests, only the names of the files and variables that contain them. Error
-messages name the file, table and key. They never include the value, because it can be a secret, as a URL often is.
+The configuration holds no passwords or digests, only the names of the files and variables that contain them.
 
 The docstrings of the fields are the source of docs/reference/configuration.md.
 """

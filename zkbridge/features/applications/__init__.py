@@ -5,8 +5,9 @@ A declaration describes the znodes of one application, such as Kafka, and how to
 - `declarations` defines the API for writing declarations, and `registry` lists all declarations. Plugins import
   that API from `zkbridge.recognizers`.
 - `feature` connects `detector` to the bridge, which evaluates the declarations as the tree changes.
-- `matches` finds the paths at which a declaration may apply, and `group_reader` calls it there. `tallies` runs its
-  counters, and `failures` logs its errors. `group_builder` and `members` turn its result into a group.
+- `matches` and `declaration_index` find the paths at which a declaration may apply, and `group_reader` calls it there.
+  `tallies` runs its counters, and `failures` logs its errors. `group_builder` and `members` turn its result into a
+  group.
 - `brief_locks` keeps locks that are held only briefly from being evaluated.
 - `ledger` remembers what was in the tree, so that its absence can be a problem.
 - `names` derives display names for clients.

@@ -1,4 +1,4 @@
-"""Dynamic reconfiguration: validate, preview and apply changes to the ensemble's membership."""
+"""The commands that preview and apply a change to the ensemble's membership."""
 
 from __future__ import annotations
 
