@@ -1,11 +1,10 @@
 """Read the past: /api/recording/topic, and the ``at`` parameter of other endpoints."""
 
 import asyncio
-import time
-from collections import OrderedDict
 from typing import Annotated
 
 import msgspec
+from cachetools import TTLCache
 from django.http import HttpResponse
 from msgspec import Meta
 
@@ -42,8 +41,8 @@ NOT_IN_HISTORY = make_error(
     "no-znode", "The history has no znode at this path at that time.", "It may be older than the history."
 )
 
-# Maps (cluster, topic, timestamp) to the time of the request and the task that fetches the response.
-_cache: OrderedDict[tuple[str, str, int], tuple[float, asyncio.Task[bytes]]] = OrderedDict()
+# Maps (cluster, topic, timestamp) to the task that fetches the response.
+_cache: TTLCache[tuple[str, str, int], asyncio.Task[bytes]] = TTLCache(MAX_CACHE_ENTRIES, CACHE_TTL_SECONDS)
 
 
 @router.get("", response=PastTopic, summary="Get a znode topic at a point in time")
@@ -53,13 +52,8 @@ async def get_topic(request: ApiRequest, query: ReadTopic) -> HttpResponse:
     if await permissions.allows(request.auth, calls.HISTORY_RESTRICTED):  # Others must not get this response.
         return HttpResponse(await _read_topic(request, query), content_type="application/json")
     key = clusters.get_cluster(request).name, query.topic, int(query.at)
-    requested_at, task = _cache.get(key, (0.0, None))
-    if task is None or time.monotonic() - requested_at > CACHE_TTL_SECONDS:
-        task = asyncio.create_task(_read_topic(request, query))
-        _cache[key] = time.monotonic(), task
-        _cache.move_to_end(key)
-        if len(_cache) > MAX_CACHE_ENTRIES:
-            _cache.popitem(last=False)
+    if (task := _cache.get(key)) is None:
+        task = _cache[key] = asyncio.create_task(_read_topic(request, query))
     # Other requests may be waiting for the same task, so it must not be canceled when this client disconnects.
     return HttpResponse(await asyncio.shield(task), content_type="application/json")
 

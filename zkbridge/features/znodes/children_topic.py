@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from bisect import bisect_left, insort
-from collections import OrderedDict, deque
+from collections import deque
 from collections.abc import Callable, Sequence
 from typing import Any
 
 import msgspec
+from cachetools import LRUCache
 
 from zkbridge.common.url_names import name_contains
 from zkbridge.features.applications.detector import ApplicationDetector
@@ -155,23 +156,18 @@ class SortedChildrenCache:
 
     def __init__(self, tree: TreeReader) -> None:
         self._tree = tree
-        self._lists: OrderedDict[tuple[str, str, str], SortedChildren] = OrderedDict()
+        self._lists: LRUCache[tuple[str, str, str], SortedChildren] = LRUCache(MAX_CACHED_LISTS)
 
     def get(self, path: str, order: str, name_filter: str) -> SortedChildren:
         key = (path, order, name_filter)
-        sorted_children = self._lists.get(key)
-        if sorted_children is None:
-            sorted_children = SortedChildren(self._tree, path, order, name_filter)
-            self._lists[key] = sorted_children
-            while len(self._lists) > MAX_CACHED_LISTS:
-                self._lists.popitem(last=False)
-        self._lists.move_to_end(key)
-        return sorted_children
+        if key not in self._lists:
+            self._lists[key] = SortedChildren(self._tree, path, order, name_filter)
+        return self._lists[key]
 
     def invalidate(self, parent: str, name: str) -> None:
-        for (path, _, _), sorted_children in self._lists.items():
-            if path == parent:
-                sorted_children.invalidate(name)
+        for key in self._lists:
+            if key[0] == parent:
+                self._lists[key].invalidate(name)
 
     def clear(self) -> None:
         self._lists.clear()

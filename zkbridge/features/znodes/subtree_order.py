@@ -7,10 +7,11 @@ cursor. Names are compared by code point.
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections import OrderedDict
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from heapq import merge
 from itertools import islice
+
+from cachetools import LRUCache
 
 from zkbridge.mirror.tree import Difference, Tree
 from zkbridge.model.znode import join, name_of, parent_of
@@ -60,7 +61,7 @@ class SubtreeOrder:
 
     def __init__(self, tree: Tree) -> None:
         self._tree = tree
-        self._sorted_cache: OrderedDict[str, _SortedNames] = OrderedDict()
+        self._sorted_cache: LRUCache[str, _SortedNames] = LRUCache(MAX_CACHED_PARENTS)
         tree.observers.append(self._on_differences)
 
     def parents_first(self, root: str, after: str = "", depth: int | None = None) -> Iterator[str | None]:
@@ -112,10 +113,7 @@ class SubtreeOrder:
         children = self._tree.children(parent)
         if len(children) <= CACHE_THRESHOLD_CHILDREN:
             return _iterate_after(sorted(children), after, reverse)
-        names = self._sorted_cache.pop(parent, None) or _SortedNames(children)
-        self._sorted_cache[parent] = names
-        while len(self._sorted_cache) > MAX_CACHED_PARENTS:
-            self._sorted_cache.popitem(last=False)
+        names = self._sorted_cache[parent] = self._sorted_cache.get(parent) or _SortedNames(children)
         runs = yield from names.sort()
         merged = merge(*(_iterate_after(run, after, reverse) for run in runs), reverse=reverse)
         return filter(self._tree.children(parent).__contains__, merged)
