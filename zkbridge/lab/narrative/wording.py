@@ -441,7 +441,7 @@ class EntryWriter:
         quorum = self._correlator.quorum
         if correlator.previous_bridge_exit is not None:
             restart = [event for event in chain.events if event.subject == "bridge"]
-            self._write_events(sentence, msgspec.structs.replace(chain, events=restart))
+            self.write_events(sentence, msgspec.structs.replace(chain, events=restart))
         if initial.live_since is None:
             sentence.separate().text(f"Zooscope is connecting to {sanitize_name(initial.cluster)}.")
             if initial.problem:
