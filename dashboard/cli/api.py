@@ -157,9 +157,7 @@ class Api:
             content = {"json": _omit_unset(body)}
         elif body is not None:
             content = {"body": body}
-            body.seek(0)
-            is_zip = endpoint == "/jobs/upload" or body.read(2) == b"PK"
-            content_type = "application/zip" if is_zip else "application/x-ndjson"
+            content_type = "application/zip" if endpoint == "/jobs/upload" else "application/x-ndjson"
             headers |= {"Content-Type": content_type, "Content-Length": str(body.seek(0, os.SEEK_END))}
             body.seek(0)
         try:

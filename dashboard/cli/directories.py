@@ -12,12 +12,12 @@ from typing import IO, BinaryIO, TextIO, cast
 import click
 
 from dashboard.cli import downloads, options, report_diffs
-from dashboard.cli.api import Api
+from dashboard.cli.api import Api, ApiError
 from dashboard.cli.directory_writer import Change, DirectoryWriter
 from dashboard.cli.options import Znode
 from dashboard.cli.output import Table, confirm, diff_values, is_json, note, warn_if_stale, write, write_result
 from dashboard.cli.reporting import Progress
-from dashboard.jobs.subtree import relative_path
+from dashboard.jobs.subtree import join_path, parent_of, relative_path
 from dashboard.jobs.zip_format import DATA_FILE, OMITTED_FILE, InvalidZipError, ZipReader, is_ignored
 from zkbridge import files
 from zkbridge.model.text import format_bytes, format_count
@@ -57,13 +57,12 @@ def save_directory(source: Znode, target: Path, at: int | None, *, delete: bool)
             writer = DirectoryWriter(target, download)
         except InvalidZipError as error:
             raise click.ClickException(f"The download cannot be extracted. {error} Nothing was changed.") from None
-    deletes = delete and bool(writer.extra_names)
-    changes = writer.plan(delete=delete, ephemerals=set(_list_ephemerals(source, at)) if deletes else ())
-    if hides_paths and any(change.status == "delete" and change.name != OMITTED_FILE for change in changes):
-        raise click.ClickException(
-            "The cluster has hidden paths, so Zooscope cannot tell which files are extra. Nothing was changed. "
-            "Leave out --delete, and delete the files that are listed as extra yourself."
-        )
+    unlisted: set[str] = set()
+    if delete and writer.extra_names:
+        unlisted.update(_list_ephemerals(source, at))
+        if hides_paths:
+            unlisted.update(_list_possibly_hidden(source, writer.extra_names - unlisted))
+    changes = writer.plan(delete=delete, unlisted=unlisted)
     _review(source, target, writer, changes)
     if download.ignored_count:
         note(f"{format_count(download.ignored_count, 'dot file')} not written. To get those too, download a zip.")
@@ -73,7 +72,7 @@ def save_directory(source: Znode, target: Path, at: int | None, *, delete: bool)
 
 def _download(source: Znode, target: Path, at: int | None, file: IO[bytes]) -> bool:
     """Write the zip of a subtree to ``file``, and return whether the cluster has hidden paths."""
-    query = {"path": source.path, "at": at, "allow_stale": downloads.allows_stale(target)}
+    query = {"path": source.path, "at": at, "allow_stale": downloads.may_save_stale(target)}
     with Api(source.cluster).open("GET", "/download", **query) as response, Progress() as progress:
         warn_if_stale(response.headers.get("Zooscope-Stale-Since"))
         for chunk in response.stream(CHUNK_BYTES):
@@ -91,18 +90,33 @@ def _list_ephemerals(source: Znode, at: int | None) -> Iterator[str]:
         after = page["next"]
 
 
+def _list_possibly_hidden(source: Znode, extra_names: set[str]) -> Iterator[str]:
+    """Yield the topmost extra names that the history does not know. A hidden znode looks like one that never was."""
+    api = Api(source.cluster)
+    for name in sorted(name for name in extra_names if parent_of(name) not in extra_names):
+        try:
+            is_known = api.get("/history", path=join_path(source.path, name), data=False, limit=1)
+        except ApiError:
+            is_known = False
+        if not is_known:
+            note(f"{name} is not deleted, because it may belong to a hidden znode.")
+            yield name
+
+
 def _review(source: Znode, target: Path, writer: DirectoryWriter, changes: list[Change]) -> None:
     flags = options.get_flags()
     counts = Counter[str](change.status for change in changes)
     result = {"counts": counts, "differences": [change._asdict() for change in changes]}
-    remark = f" {format_count(counts['extra'], 'file')} without a znode will stay." if counts["extra"] else ""
+    remark = f" This keeps {format_count(counts['extra'], 'file')} that the download lacks." if counts["extra"] else ""
     if counts.total() == counts["extra"]:
         if not flags.dry_run:
             target.mkdir(mode=0o700, parents=True, exist_ok=True)
         write_result(result, f"{target} is up to date.{remark}")
         return
+    change_count = counts.total() - counts["extra"]
+    subject = f"{change_count:,} {'file or directory' if change_count == 1 else 'files and directories'} in {target}"
     planned = _format_counts(counts, "create", "overwrite", "delete")
-    summary = f"Would {planned} in {target}.{remark}"
+    summary = f"Would change {subject}: {planned}.{remark}"
     if flags.dry_run:
         _write_plan(source, target, writer, changes, sys.stderr if is_json() else sys.stdout)
         write_result(result, f"{summary} Nothing was changed.")
@@ -115,7 +129,7 @@ def _review(source: Znode, target: Path, writer: DirectoryWriter, changes: list[
         confirm(f"Change {target}?")
     writer.apply(changes)
     applied = _format_counts(counts, "created", "overwrote", "deleted")
-    write_result(result, f"{applied.capitalize()} in {target}.{remark}")
+    write_result(result, f"Changed {subject}: {applied}.{remark}")
 
 
 def _format_counts(counts: Counter[str], *verbs: str) -> str:

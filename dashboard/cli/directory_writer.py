@@ -6,11 +6,13 @@ than `OMITTED_FILE`.
 
 from __future__ import annotations
 
+import contextlib
 import errno
 import os
+import signal
 import stat
 import tempfile
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 from pathlib import Path
 from typing import Literal, NamedTuple
 
@@ -18,7 +20,7 @@ import click
 
 from dashboard.cli.local_files import resolve_link
 from dashboard.jobs.subtree import is_below, parent_of, sort_key
-from dashboard.jobs.zip_format import DATA_FILE, OMITTED_FILE, ZipReader, is_ignored
+from dashboard.jobs.zip_format import OMITTED_FILE, ZipReader, get_data_file, is_ignored
 
 # The content of a file, or None for a directory.
 Content = bytes | None
@@ -38,7 +40,7 @@ class Entry(NamedTuple):
 
 
 class Change(NamedTuple):
-    """One row of a plan. "extra" is a file without a znode that stays."""
+    """One row of a plan. "extra" is a file that stays although the download lacks it. ``detail`` is for display."""
 
     status: Literal["create", "overwrite", "delete", "extra"]
     name: str
@@ -57,8 +59,11 @@ class DirectoryWriter:
         self._root = root
         self._omitted = set(download.omitted_paths)
         self._existing, self._dot_file_parents = _scan(root)
-        self.contents = _list_contents(download)
-        self._keep_data_files(download)
+        self.contents = download.read_files()
+        # The list is not needed if it has only dot files, which are never written.
+        if download.omitted_file is not None and not all(map(is_ignored, download.omitted_paths)):
+            self.contents[OMITTED_FILE] = download.omitted_file
+        self._keep_equivalent_files()
         self.extra_names = {name for name in self._existing if name not in self.contents and name != OMITTED_FILE}
         self._keep_links()
 
@@ -66,13 +71,13 @@ class DirectoryWriter:
     def has_existing_files(self) -> bool:
         return bool(self._existing or self._dot_file_parents)
 
-    def plan(self, *, delete: bool, ephemerals: Collection[str] = ()) -> list[Change]:
+    def plan(self, *, delete: bool, unlisted: Collection[str] = ()) -> list[Change]:
         """Return the changes, parents first.
 
         Args:
-            ephemerals: The relative paths of ephemeral znodes, which a download omits without listing them.
+            unlisted: The relative paths that a download may have omitted without listing them: ephemeral or hidden.
         """
-        self._omitted.update(ephemerals)
+        self._omitted.update(unlisted)
         omitted = {name for name in self.extra_names if self._is_omitted(name)}
         retained = (omitted if delete else self.extra_names) | self._dot_file_parents
         retained |= {parent for name in retained for parent in _list_parents(name)}
@@ -97,22 +102,54 @@ class DirectoryWriter:
 
     def apply(self, changes: list[Change]) -> None:
         """Write all new files beside the directory's own, and only then rename them. No file is ever half written."""
-        writes = [change.name for change in changes if change.status in ("create", "overwrite")]
+        changes = [change for change in changes if change.status != "extra"]
+        for parent in {parent_of(change.name) for change in changes}:
+            is_directory = parent in self._existing and self._existing[parent].is_directory
+            if (is_directory or (not parent and self._root.exists())) and not os.access(self._root / parent, os.W_OK):
+                raise click.ClickException(f"{self._root / parent} is not writable. Nothing was changed.")
+        is_new = not self._root.exists()
         # The values can be secrets, so a new directory is as private as an export.
         self._root.mkdir(mode=0o700, parents=True, exist_ok=True)
-        with tempfile.TemporaryDirectory(prefix=".zooscope-", dir=self._root) as staging:
-            self._stage(staging, writes)
-            if _scan(self._root)[0] != self._existing:
-                raise click.ClickException(f"{self._root} has changed in the meantime. Nothing was changed. Try again.")
-            for change in reversed(changes):
-                if change.status == "delete" or (change.status == "overwrite" and change.detail):
-                    remove = os.rmdir if self._existing[change.name].is_directory else os.unlink
-                    remove(self._root / change.name)
-            for name in writes:
-                if self.contents[name] is None:
-                    os.mkdir(f"{self._root}/{name}")
-                else:
-                    os.replace(f"{staging}/{name}", f"{self._root}/{name}")
+        try:
+            with tempfile.TemporaryDirectory(prefix=".zooscope-", dir=self._root) as staging:
+                # If the process is killed, Git must not pick up what remains.
+                Path(staging, ".gitignore").write_text("*\n")
+                self._stage(staging, [change.name for change in changes if change.status != "delete"])
+                if _scan(self._root)[0] != self._existing:
+                    message = f"{self._root} has changed in the meantime. Nothing was changed. Try again."
+                    raise click.ClickException(message)
+                with _ignore_interrupts():
+                    self._commit(staging, changes)
+        except BaseException:
+            if is_new:
+                with contextlib.suppress(OSError):
+                    self._root.rmdir()
+            raise
+
+    def _commit(self, staging: str, changes: list[Change]) -> None:
+        """Delete last, apart from what is in a directory that a file replaces."""
+        writes = [change for change in changes if change.status != "delete"]
+        files = {change.name for change in writes if self.contents[change.name] is not None}
+        deletions = [change for change in reversed(changes) if change.status == "delete"]
+        early = [change for change in deletions if not files.isdisjoint(_list_parents(change.name))]
+        late = [change for change in deletions if files.isdisjoint(_list_parents(change.name))]
+        for count, (status, name, _) in enumerate([*early, *writes, *late]):
+            path, entry = f"{self._root}/{name}", self._existing.get(name)
+            is_directory = status != "delete" and self.contents[name] is None
+            try:
+                if entry is not None and entry.is_directory:
+                    os.rmdir(path)
+                elif entry is not None and (status == "delete" or is_directory):
+                    os.unlink(path)
+                if is_directory:
+                    os.mkdir(path)
+                elif status != "delete":
+                    os.replace(f"{staging}/{name}", path)
+            except OSError as error:
+                raise click.ClickException(
+                    f"Cannot {status} {path}: {error.strerror}. {count:,} of {len(changes):,} changes were made. "
+                    "Correct that, and run the command again."
+                ) from None
 
     def _stage(self, staging: str, names: list[str]) -> None:
         directories = {""}
@@ -151,22 +188,23 @@ class DirectoryWriter:
             return Change("overwrite", name, "becomes a directory")
         return None if entry.size_bytes == len(content) and self.read(name) == content else Change("overwrite", name)
 
-    def _keep_data_files(self, download: ZipReader) -> None:
-        """Empty the `DATA_FILE` of a znode that no longer has data. Without it, a diff would ignore the data."""
-        for path in download.paths:
-            name = f"{path}/{DATA_FILE}".removeprefix("/")
-            if name in self._existing and download.is_directory(path) and not self._is_omitted(name):
-                self.contents.setdefault(name, b"")
+    def _keep_equivalent_files(self) -> None:
+        """Keep the files that stand for a directory without data. Git would drop an empty directory."""
+        parents = {parent_of(name) for name in self.contents}
+        for name in ["", *(name for name, content in self.contents.items() if content is None)]:
+            entry = self._existing.get(name)
+            if entry is not None and stat.S_ISREG(entry.mode) and name not in parents:
+                self.contents[name] = b""
+            elif (data_file := get_data_file(name)) in self._existing and not self._is_omitted(data_file):
+                self.contents.setdefault(data_file, b"")
 
     def _keep_directories(self, retained: Collection[str]) -> None:
-        """Put the data of a znode without children into `DATA_FILE`, if a directory with its name must stay."""
+        """Give a znode without children a data file, if a directory with its name must stay."""
         for name in retained:
             if name != OMITTED_FILE and (content := self.contents.get(name)) is not None:
                 self.contents[name] = None
-                data_name = f"{name}/{DATA_FILE}"
-                if content or data_name in self._existing:
-                    self.contents[data_name] = content
-                    self.extra_names.discard(data_name)
+                self.contents[get_data_file(name)] = content
+                self.extra_names.discard(get_data_file(name))
 
     def _keep_links(self) -> None:
         """Leave out each link that will lead to the right content. Any other link is replaced."""
@@ -201,20 +239,16 @@ class DirectoryWriter:
         )
 
 
-def _list_contents(download: ZipReader) -> dict[str, Content]:
-    contents: dict[str, Content] = {}
-    for path in download.paths:
-        data = download.read(path).data
-        if not download.is_directory(path):
-            contents[path] = data
-            continue
-        if path:
-            contents[path] = None
-        if data is not None:
-            contents[f"{path}/{DATA_FILE}".removeprefix("/")] = data
-    if download.omitted_file is not None:
-        contents[OMITTED_FILE] = download.omitted_file
-    return contents
+@contextlib.contextmanager
+def _ignore_interrupts() -> Iterator[None]:
+    """Renaming takes a moment at most. Stopping halfway would leave a mix of old and new files."""
+    numbers = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+    handlers = {number: signal.signal(number, signal.SIG_IGN) for number in numbers}
+    try:
+        yield
+    finally:
+        for number, handler in handlers.items():
+            signal.signal(number, handler)
 
 
 def _scan(root: Path) -> tuple[dict[str, Entry], set[str]]:

@@ -22,13 +22,13 @@ INCOMPLETE = "The result is incomplete, because Zooscope cannot read some znodes
 EXPORT_GAPS = {"omitted_count": "Unreadable znodes", "hidden_acls": "Hidden ACLs", "missing_acls": "Unknown ACLs"}
 
 
-def allows_stale(target: Path) -> bool:
+def may_save_stale(target: Path) -> bool:
     """The last known state can lack values and ACLs, so it replaces a file only by request, even on a terminal."""
     return options.get_flags().allow_stale if target.exists() else options.allows_stale()
 
 
 def export(source: Znode, target: Path, **query: object) -> None:
-    trailer = download_export(source, target, allow_stale=allows_stale(target), **query)
+    trailer = download_export(source, target, allow_stale=may_save_stale(target), **query)
     write_result(trailer, f"Exported {format_count(trailer['znodes'], 'znode')} to {target}.")
     if "omitted_count" in trailer:
         raise click.ClickException(INCOMPLETE)

@@ -14,6 +14,7 @@ CONFIRMATIONS = {
     "clients_stopped": "Are its clients stopped?",
     "destroy_unreadable": "Destroy it?",
     "ignore_unmatched": "Go on without it?",
+    "replace_all": "Replace them?",
 }
 
 
@@ -51,7 +52,7 @@ def ask(question: Json) -> Json:
 
 
 def ask_to_list_all(code: str | None, message: str) -> bool:
-    """Return whether a failure was the refusal of a long list, and the user has now consented. --yes is no consent."""
+    """Return whether a failure was the refusal of a long list, and the user now allows it. --yes does not allow it."""
     flags = options.get_flags()
     if code != MANY_CHILDREN or flags.list_all or flags.yes or not sys.stdin.isatty():
         return False

@@ -32,7 +32,7 @@ from dashboard.cli.output import (
     write_result,
 )
 from dashboard.cli.report_diffs import PREVIEW_ROWS, ReportDiffs
-from dashboard.cli.reporting import EXIT_PROBLEMS, Progress, escape
+from dashboard.cli.reporting import EXIT_PROBLEMS, Progress, escape, interrupt_on_termination
 from dashboard.cli.transfer_options import exclude_options, frequent_option, include_changed_option, transfer_options
 from dashboard.core.cli_command import LOCAL_CLI_COMMAND
 from dashboard.core.job_kinds import DELETION_KINDS
@@ -243,6 +243,8 @@ def _review(
     if dry_run["kind"] == "subtree.acl":
         action = {"replace": "set"}.get(mode := dry_run["parameters"]["mode"], mode)
         note(f"ACL to {action}: {format_acl(dry_run['parameters']['acl'])}")
+    if counts.get("delete") and dry_run["kind"] in ("subtree.copy", "subtree.import", "subtree.upload"):
+        warn_if_user_cannot_restore(Api(target.cluster), target.path)
     has_writes = any(map(counts.get, WRITE_STATUSES)) or "advanced_counter_count" in dry_run["report"]
     obstacles = [advice for status, advice in OBSTACLES.items() if counts.get(status)]
     if counts.get("conflict") and dry_run["parameters"].get("existing") == "fail":
@@ -252,7 +254,10 @@ def _review(
     # An upload lacks the options that `OBSTACLES` name.
     is_advice_wrong = is_delete_refused or dry_run["kind"] == "subtree.upload"
     if obstacle and obstacle["code"] != "needs-choice" and (is_advice_wrong or not obstacles):
-        obstacles = [obstacle["message"], obstacle.get("hint", "")]
+        is_in_summary = obstacle["message"] in dry_run["message"]
+        obstacles = (
+            ["The plan cannot be applied."] if is_in_summary else [obstacle["message"], obstacle.get("hint", "")]
+        )
     obstacles += map(job_questions.format_advice, job_questions.list_open(dry_run))
     if flags.dry_run or not (obstacles or has_writes):
         _write_report(dry_run, diffs)
@@ -270,6 +275,8 @@ def _review(
     else:
         if flags.diff or not flags.yes:
             _write_preview(dry_run, diffs)
+        elif dry_run["kind"] == "subtree.upload":  # The log of a CI job should name what it changes.
+            write_differences(dry_run, sys.stderr, PREVIEW_ROWS)
         _write_warnings(dry_run)
         restore_offers.write_alternatives(api, dry_run, with_context=with_context)
         approve(target, dry_run, *list_facts(dry_run))
@@ -375,11 +382,17 @@ def list_jobs() -> None:
 )
 @click.argument("job_id", metavar="ID")
 @click.option(
-    "--file", "name", type=click.Path(), metavar="FILE", help="For an import: the file or directory of the dry run."
+    "--file",
+    "name",
+    type=click.Path(allow_dash=True),
+    metavar="FILE",
+    help="For an import: the file or directory of the dry run.",
 )
 def apply_job(job_id: str, name: str | None) -> None:
     """Show the report of your finished dry run, and apply it."""
-    file = _open_source(LocalFile(name)) if name else None
+    file = None
+    if name:
+        file = sys.stdin.buffer if name == "-" else _open_source(LocalFile(name))
     api = Api(options.get_flags().cluster)
     announce_cluster(api.cluster)
     dry_run = api.get(f"/jobs/{quote(job_id, safe='')}")["job"]
@@ -444,7 +457,13 @@ jobs = click.Group(
 )
 
 
-@options.command("zooscope diff prod:/configs test:/configs", lists=True, diffs=True, reads_stale=True)
+@options.command(
+    "zooscope diff prod:/configs test:/configs",
+    "zooscope diff /config/payments file:payments/",
+    lists=True,
+    diffs=True,
+    reads_stale=True,
+)
 @click.argument("left", type=Location())
 @click.argument("right", type=ANY_LOCATION, required=False)
 @options.since
@@ -467,7 +486,7 @@ def diff(left: Znode, right: Znode | LocalFile | None, since: int | None, until:
         job = run(api, "/diff", {"left": left.path, "right": right.path, "cluster": right_cluster, **rules})
         _write_report(job, ReportDiffs(api, job, cluster=right_cluster))
     elif right:
-        file = _open_source(right)
+        file = _open_source(right, may_be_missing=True)
         job = run(api, "/diff-file", {"path": left.path, **rules}, file)
         _write_report(job, ReportDiffs(api, job, file))
     else:
@@ -487,12 +506,19 @@ def diff(left: Znode, right: Znode | LocalFile | None, since: int | None, until:
 
 
 @options.command(
-    "zooscope cp old:/solr new:/solr --delete", reads_stale=True, writes=True, lists=True, diffs=True, records_acls=True
+    "zooscope cp old:/solr new:/solr --delete",
+    "zooscope cp file:payments/ /config/payments --delete",
+    reads_stale=True,
+    writes=True,
+    lists=True,
+    diffs=True,
+    records_acls=True,
 )
 @click.argument("source", type=ANY_LOCATION)
 @click.argument("destination", type=ANY_LOCATION)
 @options.at
 @click.option("--delete", is_flag=True, help="Delete the znodes or files that exist only at the destination.")
+@click.option("--replace-all", is_flag=True, help="Allow --delete from files that share no path with the destination.")
 @click.option("--include-changes", is_flag=True, help="Also copy what changes at the source after the dry run.")
 @exclude_options
 @frequent_option
@@ -502,6 +528,7 @@ def cp(
     destination: Znode | LocalFile,
     at: int | None,
     delete: bool,
+    replace_all: bool,
     include_changes: bool,
     **rules: object,
 ) -> None:
@@ -522,14 +549,12 @@ def cp(
     if isinstance(destination, Znode):
         destination = destination.resolve()
         announce_cluster(destination.cluster)
-        if delete:
-            warn_if_user_cannot_restore(Api(destination.cluster), destination.path)
     live_rules = rules | {"existing": rules["existing"] or "overwrite", "parents": True, "delete_extra": delete or None}
     match source, destination:
         case Znode(), LocalFile():
             _copy_to_file(source, destination, at, rules, delete=delete)
         case LocalFile(), Znode() if at is None:
-            _copy_from_file(source, destination, live_rules)
+            _copy_from_file(source, destination, live_rules, replace_all=replace_all)
         case Znode(cluster, path), Znode(other_cluster, to) if at is None:
             if cluster and not other_cluster:
                 raise click.UsageError("Name the cluster of DESTINATION too.")
@@ -553,14 +578,14 @@ def cp(
             )
 
 
-def _open_source(source: LocalFile) -> BinaryIO:
+def _open_source(source: LocalFile, *, may_be_missing: bool = False) -> BinaryIO:
     """Open a file or a directory until the command ends."""
     from dashboard.cli import local_files  # It would slow down the start of every command.
 
-    return click.get_current_context().with_resource(local_files.open_source(source))
+    return click.get_current_context().with_resource(local_files.open_source(source, may_be_missing=may_be_missing))
 
 
-def _copy_from_file(source: LocalFile, destination: Znode, rules: Json) -> None:
+def _copy_from_file(source: LocalFile, destination: Znode, rules: Json, *, replace_all: bool) -> None:
     from dashboard.jobs.zip_format import starts_like_zip
 
     file = _open_source(source)
@@ -568,15 +593,17 @@ def _copy_from_file(source: LocalFile, destination: Znode, rules: Json) -> None:
     if starts_like_zip(file):
         _reject_rules(rules)
         endpoint = "/upload"
-        rules = {name: rules[name] for name in UPLOAD_RULES}
+        rules = {name: rules[name] for name in UPLOAD_RULES} | {"replace_all": replace_all}
     review_and_run(Api(destination.cluster), endpoint, {"path": destination.path, **rules}, destination, file)
 
 
 def _copy_to_file(source: Znode, destination: LocalFile, at: int | None, rules: Json, *, delete: bool) -> None:
     from dashboard.cli import directories, local_files
 
+    interrupt_on_termination()
     if destination.is_directory:
         _reject_rules(rules)
+        local_files.reject_linked_directory(destination.path)
         directories.save_directory(source, destination.path, at, delete=delete)
     elif delete or options.get_flags().dry_run:
         raise click.UsageError(

@@ -4,31 +4,51 @@ import contextlib
 import os
 import tempfile
 import zipfile
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import BinaryIO, cast
 
 import click
 
 from dashboard.cli.options import LocalFile
+from dashboard.cli.output import note
 from dashboard.jobs import zip_format
 from dashboard.jobs.zip_format import DATA_FILE, MAX_EXPANDED_BYTES, MAX_ZNODES, OMITTED_FILE
 
 
 @contextlib.contextmanager
-def open_source(source: LocalFile) -> Iterator[BinaryIO]:
-    """Open a file, or a zip of a directory. The same files always give the same zip, as `jobs apply` requires."""
+def open_source(source: LocalFile, *, may_be_missing: bool = False) -> Iterator[BinaryIO]:
+    """Open a file, or a zip of a directory. The same files always give the same zip, as `jobs apply` requires.
+
+    Args:
+        may_be_missing: Take a missing directory for an empty one, which Git would have dropped.
+    """
     if source.is_directory:
+        reject_linked_directory(source.path)
+        is_missing = may_be_missing and not source.path.exists()
+        if is_missing:
+            note(f"{source.name} does not exist, so it counts as empty.")
         with tempfile.TemporaryFile() as file:
-            _write_zip(source.path, file)
+            _write_zip(source.path, () if is_missing else _list_names(source.path), file)
             yield cast(BinaryIO, file)
         return
     with source.path.open("rb") as file:
         if not file.seekable():
             raise click.ClickException(f"{source.name} is a pipe, which cannot be read twice. Save it to a file first.")
-        if source.name.lower().endswith(".zip") and file.peek(2)[:1] not in (b"P", b"{", b"\x1f"):
-            raise click.ClickException(f"{source.name} is not a zip file.")
         yield file
+
+
+def reject_linked_directory(path: Path) -> None:
+    """Raise an error if a part of the path that can belong to a repository is a symbolic link.
+
+    A pull request could replace the directory with a link to ``.git`` or ``.github``. The upper levels of an absolute
+    path are often links on purpose, such as /tmp on macOS.
+    """
+    working_directory = Path.cwd()
+    for part in (path, *path.parents):
+        may_be_checked_out = part == path or not part.is_absolute() or working_directory in part.parents
+        if may_be_checked_out and part.is_symlink():
+            raise click.ClickException(f"{part} is a symbolic link. Name the directory itself.")
 
 
 def is_zip(file: LocalFile) -> bool:
@@ -47,13 +67,13 @@ def resolve_link(root: Path, link: str) -> str | None:
         target = Path(os.path.realpath(root / link, strict=True)).relative_to(root.resolve()).as_posix()
     except (OSError, ValueError):
         return None
-    return None if zip_format.is_ignored(target) else target
+    return None if target != "." and zip_format.is_ignored(target) else target
 
 
-def _write_zip(root: Path, file: BinaryIO) -> None:
+def _write_zip(root: Path, names: Iterable[str], file: BinaryIO) -> None:
     total_bytes = 0
     with zipfile.ZipFile(file, "w") as archive:
-        for count, name in enumerate(_list_names(root), 1):
+        for count, name in enumerate(names, 1):
             data = b""
             if not name.endswith("/"):
                 with open(f"{root}/{name}", "rb") as content:
@@ -67,13 +87,15 @@ def _write_zip(root: Path, file: BinaryIO) -> None:
 
 
 def _list_names(root: Path) -> Iterator[str]:
-    """Yield the relative path of each file, and of each directory with a final slash, apart from dot files."""
+    """Yield the relative path of each file, apart from dot files, and of each empty directory with a final slash."""
     # Each directory comes with the targets of the links that lead to it.
     pending: list[tuple[str, tuple[str, ...]]] = [("", ())]
     while pending:
         prefix, followed = pending.pop()
         with os.scandir(root / prefix) as listing:
             entries = sorted(listing, key=lambda entry: entry.name)
+        if prefix and not entries:
+            yield prefix
         for entry in entries:
             name = prefix + entry.name
             if zip_format.is_ignored(name) and name != OMITTED_FILE:
@@ -87,12 +109,11 @@ def _list_names(root: Path) -> Iterator[str]:
                         f"{entry.path} is a symbolic link to a dot file, to a missing file, or to something that is "
                         f"not inside {root}. Remove it, or replace it with a copy."
                     )
-                if target in followed:
+                if target == "." or target in followed:
                     raise click.ClickException(f"{entry.path} is a symbolic link that leads in a circle. Remove it.")
                 targets = (*followed, target)
             if entry.is_dir():
                 pending.append((f"{name}/", targets))
-                yield f"{name}/"
             elif entry.is_file():
                 yield name
             else:

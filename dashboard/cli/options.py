@@ -80,8 +80,7 @@ def complete_cluster(context: click.Context, _: click.Parameter, incomplete: str
 
 
 def command(
-    example: str,
-    *,
+    *examples: str,
     name: str = "",
     writes: bool = False,
     lists: bool = False,
@@ -89,7 +88,7 @@ def command(
     records_acls: bool = False,
     reads_stale: bool = False,
 ) -> Callable[[Callable[..., Any]], click.Command]:
-    """Declare a command with the options in `Flags`. By default, its name is taken from the example."""
+    """Declare a command with the options in `Flags`. By default, its name is taken from the first example."""
 
     def store(context: click.Context, option: click.Parameter, value: object) -> None:
         # Click takes an empty variable for an unset one.
@@ -98,7 +97,7 @@ def command(
         setattr(get_flags(context), str(option.name), value or getattr(Flags, str(option.name)))
 
     def declare(function: Callable[..., Any]) -> click.Command:
-        declared = click.command(name or example.split()[1], epilog=format_examples(example))(function)
+        declared = click.command(name or examples[0].split()[1], epilog=format_examples(*examples))(function)
         # The options are eager, because `Location` needs them.
         flag = partial(click.option, is_eager=True, expose_value=False, callback=store)
         if diffs:
@@ -146,7 +145,7 @@ class LocalFile(NamedTuple):
 
     @property
     def path(self) -> Path:
-        return Path(self.name).expanduser()  # A shell does not expand the tilde in file:~/name.
+        return Path(os.path.expanduser(self.name))  # A shell does not expand the tilde in file:~/name.
 
     @property
     def is_directory(self) -> bool:

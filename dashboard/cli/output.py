@@ -30,6 +30,8 @@ MAX_COLUMN_CHARS = 100
 MAX_DECODE_VALUES = 200
 MAX_DECODE_BYTES = 500_000
 
+_CONTROL_BYTES = re.compile(rb"[\x00-\x08\x0e-\x1f]")
+
 Row = Sequence[object]
 
 
@@ -176,6 +178,12 @@ def _diff_decoded(old: bytes, new: bytes, sides: Sequence[Json], decoder: str) -
         old_text, new_text = (data.decode(errors="backslashreplace") for data in (old, new))
     else:
         old_text, new_text = map(format_decoded, sides)
+    if decoder == "auto" and any(side["text"] is None for side in sides):
+        # Show both values in one form. Text in an unknown encoding, such as Latin-1, still has lines.
+        if _CONTROL_BYTES.search(old + new):
+            old_text, new_text = (side["hex"] or data.hex() for side, data in zip(sides, (old, new), strict=True))
+        else:
+            old_text, new_text = (data.decode(errors="backslashreplace") for data in (old, new))
     diff = format_diff(old_text, new_text)
     if _normalize_appearance(old_text) == _normalize_appearance(new_text):
         finding = "The values look the same, but their bytes differ"

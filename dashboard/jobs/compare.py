@@ -69,6 +69,8 @@ class SubtreeDiff:
         acl: Whether to compare ACLs, if both sources include them.
     """
 
+    allows_missing_left = False
+
     def __init__(
         self, context: JobContext, left: Source, right: Source, places: tuple[str, str], *, acl: bool = True
     ) -> None:
@@ -86,7 +88,7 @@ class SubtreeDiff:
 
     async def run(self) -> Outcome:
         report = self._report
-        side_exists = {"left": False, "right": False}
+        side_exists = {"left": self.allows_missing_left, "right": False}
         pair_count = 0
         async for left, right in merge_by_path(self._left.items(), self._right.items()):
             side_exists["left"] |= left is not None

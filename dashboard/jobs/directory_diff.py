@@ -9,12 +9,18 @@ from dashboard.jobs.compare import SubtreeDiff
 from dashboard.jobs.context import JobContext, NamedZnodes, is_system_path
 from dashboard.jobs.sources import LiveSource
 from dashboard.jobs.subtree import ZnodeItem, is_below, join_path
-from dashboard.jobs.upload import ZipSource
-from dashboard.jobs.zip_format import has_file_name, is_bare_directory, is_ignored
+from dashboard.jobs.upload import ZipSource, format_unrelated_warning, format_unspecified_warning
+from dashboard.jobs.zip_format import is_bare_directory
+
+# The default of jute.maxbuffer, less some room for the path and the ACL.
+USUAL_MAX_VALUE_BYTES = 1_047_000
 
 
 class DirectoryDiff(SubtreeDiff):
     """Report what an upload with ``delete_extra`` is meant to change, and nothing that files cannot express."""
+
+    # A pull request can add a whole subtree.
+    allows_missing_left = True
 
     def __init__(self, context: JobContext, path: str, files: ZipSource) -> None:
         super().__init__(
@@ -24,34 +30,45 @@ class DirectoryDiff(SubtreeDiff):
         self._files = files
         # The bare directories above the current znode that the files lack. They differ only if a descendant does.
         self._bare_directories: list[ZnodeItem] = []
+        self._spared_root: str | None = None
         self._unspecified = NamedZnodes()
         self._unnamed = NamedZnodes()
-        self._unnamed_root: str | None = None
+        self._drained = NamedZnodes()
+        self._large = NamedZnodes()
         self._has_common_path = False
 
     @override
     def _compare_pair(self, left: ZnodeItem | None, right: ZnodeItem | None) -> None:
+        if right and len(right.data or b"") > USUAL_MAX_VALUE_BYTES and (left is None or left.data != right.data):
+            self._large.add(join_path(self._root, right.path))
         if left is not None and right is not None:
-            self._has_common_path |= left.path != ""
-            if right.unspecified == "all" and left.data:
-                self._unspecified.add(join_path(self._root, left.path))
-            super()._compare_pair(replace(left, kind="persistent"), right)
+            self._compare_with_file(left, right)
         elif left is not None:
             self._add_extra(left)
         elif right is not None and not (self._root == "/" and is_system_path(f"/{right.path}")):
             super()._compare_pair(None, right)
 
+    def _compare_with_file(self, znode: ZnodeItem, file: ZnodeItem) -> None:
+        self._has_common_path |= znode.path != ""
+        if znode.kind == "ephemeral" and znode.path:
+            return
+        if file.unspecified == "all" and znode.data:
+            self._unspecified.add(join_path(self._root, znode.path))
+        super()._compare_pair(replace(znode, kind="persistent"), replace(file, unspecified="null"))
+
     def _add_extra(self, znode: ZnodeItem) -> None:
         path = znode.path
-        is_under_unnamed = self._unnamed_root is not None and is_below(path, self._unnamed_root)
-        if znode.kind == "ephemeral" or is_ignored(path) or is_under_unnamed:
+        if self._spared_root is not None and is_below(path, self._spared_root):
             return
-        if self._files.was_omitted(path) and not has_file_name(path):
-            self._unnamed_root = path
-            self._unnamed.add(join_path(self._root, path))
-            return
-        if znode.unreadable:  # A download omits it, so its absence from the files is no difference.
-            super()._compare_pair(znode, ZnodeItem(path))
+        if reason := self._files.find_spare_reason(znode):
+            self._spared_root = path
+            if reason == "unreadable":
+                super()._compare_pair(znode, ZnodeItem(path))
+            elif reason == "unsafe-name":
+                self._unnamed.add(join_path(self._root, path))
+                self._report.fields.incomplete = True
+            elif reason == "omitted":  # It has become readable since the download, so it belongs into the files.
+                self._report.add("only-left", path, ["omitted"])
             return
         self._bare_directories = [parent for parent in self._bare_directories if is_below(path, parent.path)]
         self._bare_directories.append(znode)
@@ -59,18 +76,24 @@ class DirectoryDiff(SubtreeDiff):
             for extra in self._bare_directories:
                 super()._compare_pair(extra, None)
             self._bare_directories = []
+        elif znode.is_drained:
+            self._drained.add(join_path(self._root, path))
 
     @override
     def _list_warnings(self) -> list[str]:
         warnings = []
         if self._unspecified:
-            warnings.append(f"The data of {self._unspecified} was not compared, because it has no zknode.data.")
+            warnings.append(format_unspecified_warning(self._unspecified))
         if self._unnamed:
-            warnings.append(f"No file can have the name of {self._unnamed}, so that was not compared.")
+            warnings.append(f"No file can have the name of {self._unnamed}, so the comparison is incomplete.")
+        if self._large:
+            warnings.append(f"The file for {self._large} exceeds the default of jute.maxbuffer, so an upload may fail.")
+        if self._drained:
+            warnings.append(
+                f"The files lack {self._drained}. An empty znode that has had children may be an idle lock, so it is "
+                "no difference, and an upload does not delete it."
+            )
         counts = self._report.counts
         if counts["only-left"] and counts["only-right"] and not self._has_common_path:
-            warnings.append(
-                f"The files have nothing in common with {self._root}. "
-                "Check that you chose the right directory, and not its parent."
-            )
+            warnings.append(format_unrelated_warning(self._root))
         return warnings

@@ -29,8 +29,6 @@ MAX_MTIME_MS = 10**14
 
 NO_ACL = msgspec.Raw(b"null")
 
-NO_ZNODES = "the file has no znodes."
-
 T = TypeVar("T")
 
 _CONTROL_CHARACTERS = re.compile(rb"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]")
@@ -44,6 +42,13 @@ class InvalidExportError(ValueError):
     def __init__(self, line: int, message: str) -> None:
         super().__init__(f"Line {line}: {message}")
         self.line = line
+
+
+class EmptyExportError(InvalidExportError):
+    """Raised for a file that is valid apart from having no znodes."""
+
+    def __init__(self) -> None:
+        super().__init__(1, "the file has no znodes.")
 
 
 class Header(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -188,6 +193,7 @@ class ExportReader:
     def __init__(self, lines: Iterable[bytes], first_line_number: int = 1) -> None:
         self._lines = iter(lines)
         self._digest = sha256()
+        self._normalized_digest = sha256()
         self._line_number = first_line_number
         self.header = self._read_header()
 
@@ -227,8 +233,9 @@ class ExportReader:
         return header
 
     def _add_to_digest(self, text: bytes) -> None:
-        """Ignore the white space around a line, such as the carriage return that Git adds on Windows."""
-        self._digest.update(text.strip() + b"\n")
+        """The checksum may also be that of the lines before Git added carriage returns on Windows."""
+        self._digest.update(text)
+        self._normalized_digest.update(text.strip() + b"\n")
 
     def _check_line_length(self, text: bytes) -> None:
         if len(text) > MAX_LINE_BYTES:
@@ -308,8 +315,8 @@ class ExportReader:
                 self._line_number, f"the trailer declares {trailer.znodes:,} znodes, but the file has {count:,}."
             )
         if not count:
-            raise InvalidExportError(self._line_number, NO_ZNODES)
-        if trailer.sha256 and trailer.sha256 != self._digest.hexdigest():
+            raise EmptyExportError
+        if trailer.sha256 not in ("", self._digest.hexdigest(), self._normalized_digest.hexdigest()):
             message = "checksum mismatch. If you edited the file, remove sha256 from this line."
             raise InvalidExportError(self._line_number, message)
         for extra_line in self._lines:

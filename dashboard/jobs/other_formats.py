@@ -12,7 +12,7 @@ from typing import Literal, NamedTuple
 
 import msgspec
 
-from dashboard.jobs.export_format import NO_ZNODES, InvalidExportError, check_data_length, check_relative_path
+from dashboard.jobs.export_format import EmptyExportError, InvalidExportError, check_data_length, check_relative_path
 from dashboard.jobs.new_acls import Tally
 from dashboard.jobs.subtree import ZnodeItem, join_path, name_of, parent_of, sort_key
 from zkbridge.protocol.editing import AclEntry
@@ -76,7 +76,7 @@ class ZnodeCollector(dict[str, ZnodeItem]):
     def sorted_with_ancestors(self) -> list[ZnodeItem]:
         """Add the missing ancestors and return all znodes, parents first."""
         if not self:
-            raise InvalidExportError(1, NO_ZNODES)
+            raise EmptyExportError
         for path in list(self):
             while path:
                 path = parent_of(path)

@@ -159,7 +159,8 @@ async def _run_work(job: Job, work: JobWork, context: JobContext, slot: Ticket) 
     except JobCanceledError:
         return _build_cancellation(f"{work.format_progress()} before the job was canceled.")
     except (JobFailedError, CallError) as error:
-        return Outcome("failed", f"{work.format_progress()}.", error.info)
+        has_progress = context.done > 0 or context.approved is not None
+        return Outcome("failed", f"{work.format_progress()}." if has_progress else "", error.info)
     except ResultLostError as error:
         progress = work.format_progress()
         message = f"{progress}. The outcome for {error.size:,} more is unknown. {await _describe_current_state(work)}"

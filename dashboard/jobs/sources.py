@@ -17,7 +17,7 @@ from msgspec.structs import replace
 
 from dashboard.jobs import other_formats
 from dashboard.jobs.context import BridgeClient, JobFailedError
-from dashboard.jobs.export_format import MAX_LINE_BYTES, NO_ZNODES, ExportReader, InvalidExportError
+from dashboard.jobs.export_format import MAX_LINE_BYTES, EmptyExportError, ExportReader, InvalidExportError
 from dashboard.jobs.subtree import ZnodeItem, is_below, join_path, relative_path, withhold_digests
 from zkbridge.protocol.base import ErrorInfo
 
@@ -33,6 +33,8 @@ KNOWN_FORMATS_HINT = (
 
 MAX_LEADING_BLANK_LINES = 1_000
 GZIP_MAGIC = b"\x1f\x8b"
+TAR_MAGIC = b"ustar"
+TAR_MAGIC_OFFSET = 257
 
 
 class Source(Protocol):
@@ -190,6 +192,8 @@ class FileSource:
                         yield item
                     elif item.path == self._directory or is_below(item.path, self._directory):
                         yield replace(item, path=relative_path(item.path, self._directory))
+        except EmptyExportError:
+            raise JobFailedError(ErrorInfo("bad-request", "The file has no znodes.")) from None
         except InvalidExportError as error:
             error_info = ErrorInfo("bad-request", f"Invalid export file. {error}", KNOWN_FORMATS_HINT)
             raise JobFailedError(error_info) from None
@@ -211,7 +215,9 @@ class FileSource:
             first_line = next(lines, b"").removeprefix(BOM_UTF8)
             blank_count += 1
         if not first_line:
-            raise InvalidExportError(1, NO_ZNODES)
+            raise EmptyExportError
+        if first_line[TAR_MAGIC_OFFSET:].startswith(TAR_MAGIC):
+            raise InvalidExportError(1, "the file is a tar archive. Extract it, and use the directory.")
         if first_line.startswith(BOM_UTF16_LE):  # Windows PowerShell's > writes this.
             raise InvalidExportError(1, "the file is in UTF-16. Save it as UTF-8.")
         if not first_line.endswith(b"\n") and b"\r" in first_line and not first_line.startswith(b"["):

@@ -54,6 +54,7 @@ class TransferOptions:
         counters: Whether to advance sequence counters. With "fail", the dry run asks where that is in doubt. Only
             "unlimited" allows any number of steps.
         clients_stopped: The user's word that no client creates sequential znodes at the destination during the job.
+        replace_all: Let an upload delete extra znodes although it shares no path with the destination.
     """
 
     source: Source
@@ -67,6 +68,7 @@ class TransferOptions:
     ignore_unmatched: bool = False
     counters: CounterChoice = "fail"
     clients_stopped: bool = False
+    replace_all: bool = False
 
     @property
     def statuses(self) -> tuple[str, ...]:

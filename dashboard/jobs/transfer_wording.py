@@ -153,7 +153,7 @@ def describe_missing_acls(options: TransferOptions, counts: Counter[str], first:
     is_hidden = first.differs[-1] == "secret"
     code = "bad-acl" if is_hidden else "not-permitted"
     count = counts["no-acl"]
-    permission_reason = "copying password digests requires the subtree.export permission"
+    permission_reason = "copying password digests requires the subtree.export permission, and that scope for a token"
     if first.acl_origin == "inherit":
         reason = "Zooscope cannot fully read it" if is_hidden else permission_reason
         message = f"{format_znodes(count)} cannot inherit the parent's ACL, because {reason}."
@@ -161,7 +161,7 @@ def describe_missing_acls(options: TransferOptions, counts: Counter[str], first:
     reason = (
         options.source.hidden_acl_reason
         if is_hidden
-        else f"{permission_reason} at the source. To copy Zooscope's own digest to another cluster, you need that "
+        else f"{permission_reason}, at the source. To copy Zooscope's own digest to another cluster, you need that "
         "permission on /"
     )
     return ErrorInfo(code, format_uncopyable_acls(count, reason), FALLBACK_ACL_HINT)

@@ -33,6 +33,9 @@ MACOS_METADATA_DIRECTORY = "__MACOSX"
 MAX_ZNODES = 50_000
 MAX_INDEX_BYTES = 16_000_000
 
+# The limit of common file systems.
+MAX_NAME_BYTES = 255
+
 # These limits protect against decompression bombs (zip bombs), which could fill the memory of the servers.
 MAX_EXPANDED_BYTES = 100_000_000
 MAX_COMPRESSION_RATIO = 100
@@ -68,7 +71,10 @@ def has_file_name(path: str) -> bool:
 
     The file must be safe to extract, and must map back to the same znode when it is uploaded.
     """
-    if _ESCAPING_PATH.search(path) or name_of(path) == DATA_FILE or path == OMITTED_FILE:
+    name = name_of(path)
+    if _ESCAPING_PATH.search(path) or name == DATA_FILE or path == OMITTED_FILE or _is_git_name(name):
+        return False
+    if len(name.encode(errors="replace")) > MAX_NAME_BYTES:
         return False
     try:
         check_new_path(f"/{path}")
@@ -77,13 +83,22 @@ def has_file_name(path: str) -> bool:
     return True
 
 
+def _is_git_name(name: str) -> bool:
+    return _GIT_NAME.fullmatch(_IGNORED_BY_HFS.sub("", name)) is not None
+
+
+def get_data_file(directory: str) -> str:
+    """Return the relative path of the file with the data of a znode that is stored as a directory."""
+    return f"{directory}/{DATA_FILE}" if directory else DATA_FILE
+
+
 def is_ignored(path: str) -> bool:
     """Return whether uploads ignore the file or directory at a relative path."""
     return path.startswith(".") or "/." in path or path.partition("/")[0] == MACOS_METADATA_DIRECTORY
 
 
 def is_bare_directory(item: ZnodeItem) -> bool:
-    """Return whether a download may have no file for this znode, but only a directory, which Git drops if it is empty.
+    """Return whether a download has no file for this znode, but only a directory, which Git drops if it is empty.
 
     A lock's parent is such a znode, even if it has no children at this moment.
     """
@@ -143,7 +158,7 @@ class ZipWriter:
         if self._previous is not None:
             self._add(self._previous, has_children=False)
         if self.omitted:
-            lines = ["These files and directories are missing from this zip:", *self.omitted, ""]
+            lines = ["These files and directories are missing from the download:", *self.omitted, ""]
             self._write(OMITTED_FILE, "\n".join(lines).encode(errors="replace"), time.time())
         self._archive.close()
         return self._output.drain()
@@ -159,16 +174,15 @@ class ZipWriter:
             return
         self.znodes += 1
         modified_at = item.mtime_ms / 1000
-        if path and not has_children:
+        if path and not (has_children or is_bare_directory(item)):
             self._write(path, item.data or b"", modified_at)
             return
-        prefix = f"{path}/" if path else ""
-        if prefix:
-            self._write(prefix, b"", modified_at)
+        if path:
+            self._write(f"{path}/", b"", modified_at)
         if item.unreadable:
-            self.omitted.append(f"/{prefix}{DATA_FILE}: {_MISSING_VALUE}")
+            self.omitted.append(f"/{get_data_file(path)}: {_MISSING_VALUE}")
         elif item.data:
-            self._write(prefix + DATA_FILE, item.data, modified_at)
+            self._write(get_data_file(path), item.data, modified_at)
 
     def _write(self, name: str, data: bytes, modified_at: float) -> None:
         entry = zipfile.ZipInfo(name, max(time.gmtime(modified_at)[:6], _EARLIEST_ZIP_TIME))
@@ -186,10 +200,10 @@ class ZipWriter:
 
 def _find_omission_reason(item: ZnodeItem, *, has_children: bool) -> str:
     """Return why a znode and its descendants are omitted, or ""."""
+    if _is_git_name(name_of(item.path)):
+        return "unsafe to extract, because Git can run commands from it"
     if not has_file_name(item.path):
         return "no valid file name"
-    if _GIT_NAME.fullmatch(_IGNORED_BY_HFS.sub("", name_of(item.path))):
-        return "unsafe to extract, because Git can run commands from it"
     if not item.unreadable:
         return ""
     if not item.missing_reason:
@@ -263,8 +277,19 @@ class ZipReader:
     def __contains__(self, path: str) -> bool:
         return path in self._entries
 
-    def is_directory(self, path: str) -> bool:
-        return path not in self._leaves
+    def read_files(self) -> dict[str, bytes | None]:
+        """Map the relative path of each file to its content, and that of each directory to None, parents first."""
+        contents: dict[str, bytes | None] = {}
+        for path in self.paths:
+            data = self.read(path).data
+            if path in self._leaves:
+                contents[path] = data
+                continue
+            if path:
+                contents[path] = None
+            if data is not None:
+                contents[get_data_file(path)] = data
+        return contents
 
     def read(self, path: str) -> ZnodeItem:
         entry = self._entries[path]
@@ -368,10 +393,10 @@ class ZipReader:
         files = [entry for entry in self._entries.values() if entry is not None]
         for entry in files:
             if entry.file_size > MAX_DATA_BYTES:
-                raise _entry_error(entry, f"expands to {entry.file_size:,} bytes, and the limit is {MAX_DATA_BYTES:,}")
+                raise _entry_error(entry, f"has {entry.file_size:,} bytes, and the limit is {MAX_DATA_BYTES:,}")
         total_bytes = sum(entry.file_size for entry in files)
         if total_bytes > MAX_EXPANDED_BYTES:
-            raise InvalidZipError(f"It expands to {total_bytes:,} bytes, and the limit is {MAX_EXPANDED_BYTES:,}.")
+            raise InvalidZipError(f"Its files have {total_bytes:,} bytes, and the limit is {MAX_EXPANDED_BYTES:,}.")
         if total_bytes > max(RATIO_EXEMPT_BYTES, MAX_COMPRESSION_RATIO * zip_bytes):
             raise InvalidZipError(
                 f"It expands to more than {MAX_COMPRESSION_RATIO} times its size, like a decompression bomb. "

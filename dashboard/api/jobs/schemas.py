@@ -127,6 +127,7 @@ class Parameters(Message, frozen=True, forbid_unknown_fields=True):
     ignore_unmatched: bool | None = None
     counters: CounterChoice | None = None
     clients_stopped: bool | None = None
+    replace_all: bool | None = None
     destroy_unreadable: bool | None = None
     undated: UndatedMatches | None = None
     before: str | None = None
@@ -336,6 +337,8 @@ class UploadRequest(JobRequest, frozen=True, kw_only=True):
     ignore_unmatched: IgnoreUnmatched = False
     counters: Counters = "fail"
     clients_stopped: ClientsStopped = False
+    replace_all: bool = False
+    """Allow `delete_extra` although the files share no path with the destination. By default, that blocks the job."""
 
 
 class RecursiveAclRequest(JobRequest, frozen=True, kw_only=True):

@@ -60,11 +60,12 @@ export class DiffReview extends JobDialog {
     </div>`;
   }
 
-  protected override renderHeading({ kind, path, parameters: { since, until, right } }: Job): TemplateResult {
+  protected override renderHeading({ id, kind, path, parameters: { since, until, right } }: Job): TemplateResult {
     const [, otherTitle] = getClusterTitles(this.view, this.otherCluster);
     const formatTime = (timeMs?: number | null) => formatExactTime(timeMs!, Date.now());
     let subject = html`With ${renderZnodePath(right ?? "")}${otherTitle && ` on ${otherTitle}`}`;
-    if (kind === "subtree.diff-file") subject = html`With a file or a directory`;
+    if (kind === "subtree.diff-file")
+      subject = html`With ${escapeInvisible(this.services.jobs.uploads.get(id)?.name ?? "a file or a directory")}`;
     if (kind === "subtree.diff-history") subject = html`From ${formatTime(since)} to ${formatTime(until)}`;
     return html`${pathHeading("Diff", path)}
       <p class="review-moment">${subject}</p>`;

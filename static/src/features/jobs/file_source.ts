@@ -87,7 +87,7 @@ async function readSource(files: readonly File[]): Promise<FileSource | null> {
   if (!file) return null;
   if (file.webkitRelativePath) {
     const zip = await createDirectoryZip(files);
-    const label = `${file.webkitRelativePath.split("/")[0]}, ${pluralize(files.length, "file")}`;
+    const label = `${zip.name}, ${pluralize(files.length, "file")}`;
     return { kind: "directory", file: zip, label, filePaths: await listZippedFiles(zip) };
   }
   const label = `${file.name}, ${formatBytes(file.size)}`;
@@ -125,5 +125,5 @@ async function createDirectoryZip(files: readonly File[]): Promise<File> {
     entry.push(new Uint8Array(await file.arrayBuffer()), true);
   }
   zip.end();
-  return new File(chunks, "directory.zip");
+  return new File(chunks, files[0]!.webkitRelativePath.split("/")[0]!);
 }

@@ -339,7 +339,7 @@ export class JobReport extends AppComponent {
       return { label: status, ...DIFFERENCE_STATUSES[status], ...REVIEW_STATUSES[status] };
     const isLeft = status === "only-left";
     const title = getClusterTitles(this.view, this.services.jobs.getOtherCluster(job))[isLeft ? 0 : 1];
-    const root = isLeft ? job.path : job.parameters.right;
+    const root = isLeft ? job.path : (job.parameters.right ?? this.services.jobs.uploads.get(job.id)?.name);
     const label = title ? `only on ${title}` : `only in ${root ? truncateName(root, MAX_ROOT_LENGTH) : "the file"}`;
     return { sign: isLeft === (job.kind === "subtree.diff") ? "+" : "−", label, countLabel: label };
   }

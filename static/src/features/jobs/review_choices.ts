@@ -42,6 +42,7 @@ export interface PlanParameters {
   ignore_unmatched?: boolean;
   counters?: "fail" | "advance" | "unlimited" | "keep";
   clients_stopped?: boolean;
+  replace_all?: boolean;
   exclude_frequent?: boolean | null;
   /** Undoes only the changes of this job, or of this session. */
   undo_job?: string;
@@ -170,6 +171,7 @@ const QUESTION_TITLES: Record<string, string> = {
   clients_stopped: "Running clients",
   destroy_unreadable: "Unreadable data",
   ignore_unmatched: "Unmatched exclusion",
+  replace_all: "Nothing in common",
   undated: "Unknown age",
 };
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 import os
 import random
+import signal
 from pathlib import Path
 from typing import Any
 
@@ -103,13 +104,61 @@ async def test_random_tree_survives_a_download_a_diff_and_an_upload(tmp_path: Pa
             os.rmdir(directory)
     files = zip_directory(tmp_path)
     report = await diff(tree, files)
-    assert (list_rows(report), report.get("warnings")) == ({}, None)
+    assert (list_rows(report), report.get("incomplete")) == ({}, None)
     await upload(tree, files)
     assert tree.batches == []
     copy = FakeTree()
     await upload(copy, files)
     assert list_values(copy) == list_values(tree)
     assert list_rows(await diff(copy, files)) == {}
+
+
+@pytest.mark.parametrize("seed", range(40))
+async def test_upload_deletes_what_the_diff_has_shown(tmp_path: Path, seed: int) -> None:
+    generator = random.Random(seed)
+    tree = make_random_tree(generator)
+    files = make_zip({"file": b"new"})
+    shown = {f"/c/{path}" for path, status in list_rows(await diff(tree, files)).items() if status == "only-left"}
+    before = set(tree.nodes)
+    await upload(tree, files)
+    assert before - set(tree.nodes) <= shown
+    # Only the parent of a znode that is never deleted can remain.
+    for path in list_rows(await diff(tree, files)):
+        descendants = tree.list_subtree(f"/c/{path}")[1:]
+        assert any("/." in each or tree.nodes[each].kind == "ephemeral" for each in descendants)
+
+
+async def test_diff_with_a_missing_subtree_lists_all_files() -> None:
+    assert list_rows(await diff(FakeTree(), make_zip({"a": b""}))) == {"": "only-right", "a": "only-right"}
+
+
+@pytest.mark.parametrize("name", ["link", "link/sub"])
+def test_directory_that_is_a_link_is_rejected(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str) -> None:
+    make_files(tmp_path, {".git/sub/config": b"token"})
+    (tmp_path / "link").symlink_to(".git")
+    monkeypatch.chdir(tmp_path)
+    for path in (Path(name), tmp_path / name):
+        with pytest.raises(click.ClickException, match="symbolic link"):
+            zip_directory(path)
+
+
+def test_failed_rename_is_reported_before_any_deletion(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    make_files(tmp_path, {"a": b"old", "extra": b""})
+
+    def fail(source: str, target: str) -> None:
+        raise PermissionError(13, "Permission denied")
+
+    monkeypatch.setattr(os, "replace", fail)
+    with pytest.raises(click.ClickException, match=r"overwrite .*/a: .* 0 of 2"):
+        write(tmp_path, make_zip({"a": b"new"}), delete=True)
+    assert read_files(tmp_path) == {"a": b"old", "extra": b""}
+
+
+def test_interrupt_does_not_stop_the_renaming(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    replace = os.replace
+    monkeypatch.setattr(os, "replace", lambda *paths: (signal.raise_signal(signal.SIGINT), replace(*paths)))
+    write(tmp_path, make_zip({"a": b"a", "b": b"b"}))
+    assert read_files(tmp_path) == {"a": b"a", "b": b"b"}
 
 
 async def test_diff_reports_only_what_files_can_express() -> None:
@@ -121,9 +170,10 @@ async def test_diff_reports_only_what_files_can_express() -> None:
     tree.add("/c/live", b"x", kind="ephemeral", owner=SESSION)
     tree.add("/c/secret", unreadable=True)
     tree.nodes["/c/old"].sequence_counter = 1
-    files = {"null": b"", "changed": b"2", "new": b"", OMITTED_FILE: b"/a\\b: no valid file name\n"}
+    files = {"null": b"", "changed": b"2", "new": b"", "live": b"other", OMITTED_FILE: b"/a\\b: no valid file name\n"}
     report = await diff(tree, make_zip(files))
     assert list_rows(report) == {
+        "": "differs",
         "changed": "differs",
         "new": "only-right",
         "old": "only-left",
@@ -138,7 +188,7 @@ def test_delete_keeps_dot_files_and_the_files_of_omitted_znodes(tmp_path: Path) 
     retained = {".github/workflows/ci": b"ci", "old/.keep": b"", "secret/key": b"key", "live": b"x"}
     make_files(tmp_path, retained | {"old/file": b"", "gone/file": b""})
     omitted = {OMITTED_FILE: b"/secret: unreadable or redacted\n"}
-    write(tmp_path, make_zip({".github/workflows/ci": b"evil", **omitted}), delete=True, ephemerals=["live"])
+    write(tmp_path, make_zip({".github/workflows/ci": b"evil", **omitted}), delete=True, unlisted=["live"])
     assert read_files(tmp_path) == retained | omitted
     assert not (tmp_path / "gone").exists()
     assert write(tmp_path, make_zip({}))[OMITTED_FILE] == "delete"
@@ -198,9 +248,9 @@ def test_file_that_changes_during_the_review_is_not_overwritten(tmp_path: Path) 
 
 
 def test_upload_follows_links_within_the_directory(tmp_path: Path) -> None:
-    make_files(tmp_path, {"dir/a": b"a", ".env": b"secret"})
+    make_files(tmp_path, {"dir/a": b"a", ".env": b"secret", "only-dots/.gitkeep": b""})
     (tmp_path / "link").symlink_to("dir")
-    assert read_zip(zip_directory(tmp_path)) == {"dir/": b"", "dir/a": b"a", "link/": b"", "link/a": b"a"}
+    assert read_zip(zip_directory(tmp_path)) == {"dir/a": b"a", "link/a": b"a"}
 
 
 @pytest.mark.parametrize("target", ["../.env", "../.git/config", "../../outside", "missing", ".", "..", "link"])

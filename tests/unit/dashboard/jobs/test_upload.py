@@ -78,7 +78,7 @@ async def test_download_and_upload_preserve_data() -> None:
     assert tree.contents("/copy") == tree.contents("/c")
 
 
-@pytest.mark.parametrize("name", ["..\\..\\evil", "C:evil", ".. ", "...", "zknode.data", OMITTED_FILE])
+@pytest.mark.parametrize("name", ["..\\..\\evil", "C:evil", ".. ", "...", "zknode.data", OMITTED_FILE, "n" * 256])
 async def test_download_omits_and_lists_unsafe_names(name: str) -> None:
     files = read_zip(await download(FakeTree(f"/c/{name}/child", "/c/safe")))
     assert files.keys() == {"safe", OMITTED_FILE}
@@ -110,7 +110,7 @@ async def test_delete_extra_keeps_znodes_that_changed_after_the_dry_run() -> Non
     tree = FakeTree("/c/file", "/c/old/.dot", "/c/old/child", "/c/written")
     content = make_zip({"file": b"new"})
     approved = await approve(tree, content)
-    assert approved.dry_run.report["counts"]["delete"] == 4
+    assert approved.dry_run.report["counts"]["delete"] == 2
     tree.add("/c/new")
     tree.set("/c/written", b"x")
     assert await failure_code(approved.run()) == "wrong-version"
@@ -161,7 +161,7 @@ async def test_dry_run_warns_if_the_zip_has_nothing_in_common_with_the_destinati
     outcome = await make_upload(
         FakeTree("/c/file", "/c/old"), content, "/c", directory, delete_extra=delete_extra
     ).plan()
-    assert ("nothing in common with /c" in str(outcome.report.get("warnings"))) == has_warning
+    assert ("nothing in common with /c" in str(outcome.report)) == has_warning
 
 
 async def test_upload_to_an_empty_destination_has_no_warning() -> None:
@@ -276,7 +276,7 @@ HOSTILE_ZIPS: dict[str, tuple[Callable[[], bytes], str]] = {
     "not UTF-8": (lambda: zip_with("zz!zz").replace(b"zz!zz", b"zz\xffzz"), "not in UTF-8"),
     "empty segment": (lambda: zip_with("z//z"), "empty segment"),
     "too deep": (lambda: zip_with("z/" * 600 + "z"), "601 levels"),
-    "large file": (lambda: patch_last_entry(zip_with("z"), SIZE_OFFSET, 4_000_000_000), "expands to 4,000,000,000"),
+    "large file": (lambda: patch_last_entry(zip_with("z"), SIZE_OFFSET, 4_000_000_000), "has 4,000,000,000"),
     "high ratio": (lambda: zip_with("z", bytes(11_000_000)), "decompression bomb"),
     "overlap": (lambda: patch_last_entry(zip_with("z"), COMPRESSED_SIZE_OFFSET, 100_000), "entries overlap"),
     "overstated size": (lambda: patch_last_entry(zip_with("z"), SIZE_OFFSET, 5), "declared size"),
@@ -314,10 +314,19 @@ async def test_understated_size_is_rejected_without_expanding_the_file() -> None
         ("MAX_ZNODES", 30, "more than 30 files"),
         ("MAX_INDEX_BYTES", 100, "list of entries exceeds"),
         ("MAX_INDEX_BYTES", 500, "more than 500 characters"),
-        ("MAX_EXPANDED_BYTES", 15, "expands to 16 bytes"),
+        ("MAX_EXPANDED_BYTES", 15, "have 16 bytes"),
     ],
 )
 async def test_limits_are_enforced(monkeypatch: pytest.MonkeyPatch, limit: str, value: int, message: str) -> None:
     monkeypatch.setattr(zip_format, limit, value)
     with pytest.raises(JobFailedError, match=message):
         await upload(FakeTree(), zip_with("z/" * 40 + "z"))
+
+
+async def test_upload_from_an_unrelated_directory_deletes_only_by_choice() -> None:
+    tree = FakeTree("/c/a", "/c/b")
+    content = make_zip({"c/a": b""})
+    assert await failure_code(upload(tree, content, delete_extra=True)) == "needs-choice"
+    assert tree.batches == []
+    await upload(tree, content, delete_extra=True, replace_all=True)
+    assert read_data(tree).keys() == {"", "/c", "/c/a"}
