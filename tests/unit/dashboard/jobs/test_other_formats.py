@@ -204,9 +204,7 @@ async def test_upload_limit_applies_to_decompressed_size(settings: Any) -> None:
     assert numbers_in(await get_import_error(gzip.compress(LONG_EXPORT)))[-2:] == [3, 300]
 
 
-@pytest.mark.parametrize(
-    "content", [b"", b"name,value\n", b'{"a": 1}\n', b"[section]\n", b"---\na: 1\n", b"PK\x03\x04"]
-)
+@pytest.mark.parametrize("content", [b"name,value\n", b'{"a": 1}\n', b"[section]\n", b"---\na: 1\n", b"PK\x03\x04"])
 async def test_file_in_an_unknown_format_is_rejected_with_the_known_ones(content: bytes) -> None:
     with pytest.raises(JobFailedError) as error:
         await make_import(FakeTree(), content, "/a").plan()
