@@ -118,7 +118,7 @@ async def list_changes(request: ApiRequest, query: ReadHistory) -> HttpResponse:
 async def list_session_activity(request: ApiRequest, query: ListSessionActivity) -> SessionActivityList:
     """The list includes closed sessions.
 
-    Without the transaction stream (``--learner``), only writes to ephemeral znodes can be attributed to a session.
+    Without the transaction stream, only writes to ephemeral znodes can be attributed to a session.
     ``unattributed_writes`` counts the other writes.
     """
     validate_path(query.path)

@@ -96,7 +96,7 @@ def list_silences() -> None:
     elif not silences:
         note("There are no silences.")
     else:
-        Table("ID", "START", "END", "COVERS", "AUTHOR", "REASON").write(
+        Table("ID", "START", "END", "COVERS", "AUTHOR", "REASON", "MATCHES").write(
             (
                 item["id"],
                 format_time(item.get("starts_at")),
@@ -104,6 +104,7 @@ def list_silences() -> None:
                 _describe_scope(item),
                 item["author"],
                 item["reason"],
+                item.get("coverage"),
             )
             for item in silences
         )

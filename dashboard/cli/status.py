@@ -150,7 +150,7 @@ def _write_cluster(cluster: Json, servers: list[Json], applications: list[Json] 
         [
             [
                 ("recovering" if "resolved_at" in problem else problem["severity"])
-                + (" (silenced)" if "silence" in problem else ""),
+                + (" (silenced)" if "silence" in problem else " (part)" if "caused_by" in problem else ""),
                 problem["check"],
                 ("Last known: " if "unconfirmed_since" in problem else "") + problem["message"],
             ]
@@ -168,13 +168,14 @@ def build_application_rows(applications: list[Json]) -> list[list[object]]:
         return "unconfirmed" if app["is_unconfirmed"] else str(app["state"])
 
     rows: list[list[object]] = []
-    similar: dict[str, list[Json]] = {}
+    # Dubbo's registry has tables, and must not share a row with its services, which list the same processes.
+    similar: dict[tuple[str, bool], list[Json]] = {}
     for app in applications:
         if get_state(app) not in ("warning", "critical"):
-            similar.setdefault(app["application"], []).append(app)
+            similar.setdefault((app["application"], app["has_tables"]), []).append(app)
     for app in applications:
         state = get_state(app)
-        instances = similar.get(app["application"], [])
+        instances = similar.get((app["application"], app["has_tables"]), [])
         if state in ("warning", "critical") or len(instances) <= MAX_ROWS_PER_TYPE:
             rows.append([app["application"] or app["name"], app["path"], state, app["leader"], app["member_count"]])
         elif app is instances[0]:

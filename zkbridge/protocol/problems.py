@@ -107,7 +107,7 @@ class Problem(Message, frozen=True):
         omitted_member_count: How many more of them there are than ``members`` has room for.
         expected_effects: For an outage, a sentence for each kind of application: what is expected, not observed.
         application: The name of the application that has the problem, such as ``Kafka at /kafka``.
-        registry: The path of the Dubbo registry, if the subject is one of its applications, such as ``/dubbo/cart``.
+        registry: The path of the Dubbo registry, for a mass failure, or the outage of a subject like ``/dubbo/cart``.
         deleted_path: The subtree to restore, if an application's znodes are gone.
         link: Only for a change or a failover: the page that shows it, as a path to append to the cluster's URL.
     """
@@ -232,6 +232,8 @@ class Health(Message, frozen=True):
     counts: list[ProblemCount] = []
     passed: list[CheckName] = []
     """The checks that had all their input and found nothing."""
+    pending: list[CheckName] = []
+    """The checks whose problems are all in their pending period."""
     skipped: list[SkippedChecks] = []
     """The checks that lack all or part of their input, grouped by reason."""
     scans: dict[str, Scan] = {}

@@ -38,8 +38,8 @@ MAX_ENDED_SESSIONS_PER_PAGE = 1_000
 
 
 LEARNER_ADVICE = (
-    "To enable it, set `learner` in the cluster's configuration, which is `state/clusters/zooscope.toml` for a cluster "
-    "that was added in the browser. See `zooscope docs clusters`."
+    'To enable it, set `learner = "plain"` in the configuration, and restart. For a cluster that was added in the '
+    "browser, edit `state/clusters/zooscope.toml` in the home directory. See `zooscope docs clusters`."
 )
 
 

@@ -83,5 +83,5 @@ function describeStatus(status: Status): string {
 
 /** How to enable the transaction stream. `serve` refuses `--learner` for a cluster that was added in the browser. */
 export const LEARNER_ADVICE =
-  "To enable it, set `learner` in the cluster's configuration, which is `state/clusters/zooscope.toml` for a cluster " +
-  "that was added in the browser. See `zooscope docs clusters`.";
+  'To enable it, set `learner = "plain"` in the configuration, and restart. For a cluster that was added in the ' +
+  "browser, edit `state/clusters/zooscope.toml` in the home directory. See `zooscope docs clusters`.";

@@ -6,6 +6,7 @@ A *page* is a firing notification under a key that is not open. Run with ``-s`` 
 from __future__ import annotations
 
 import contextlib
+import re
 from collections import Counter
 from collections.abc import Iterator
 from typing import Any
@@ -305,14 +306,16 @@ async def test_alert_does_not_end_while_zooscope_cannot_see_a_relapse() -> None:
         await day.wait(2 * MINUTE_MS)
 
 
-@pytest.mark.parametrize("subject", ["app-0", "APP-0", "/services/app-0", "/dubbo/app-0", "/dubbo", "Dubbo"])
+@pytest.mark.parametrize("subject", ["app-0", "APP-0", "/services/app-0/", "/dubbo//app-0 ", "/dubbo", "Dubbo"])
 @pytest.mark.parametrize("mode", ["all", "interface"])
 async def test_silence_covers_one_dubbo_application_by_any_of_its_names(subject: str, mode: str) -> None:
     day = Day()
     (first, _), (second, _) = day.start_applications(2, mode)
     await day.idle(2 * HOUR_MS)
     day.silence(subject)
-    assert day.registry.health.silences[0].coverage == "It matches no active problem."
+    assert re.fullmatch(
+        r"It matches no active problem. Applications: app-0\b.*", day.registry.health.silences[0].coverage
+    )
     with day.event("Maintenance"):
         day.end_sessions(first)
         await day.wait(2 * MINUTE_MS)
@@ -445,3 +448,108 @@ async def test_group_stops_naming_an_application_that_has_recovered() -> None:
         await day.wait(3 * MINUTE_MS)
     (update,) = day.chat.messages
     assert (update["omitted"], subject[-5:] in update["message"]) == (1, False)
+
+
+@pytest.mark.parametrize("count", [1, 3, 8])
+async def test_crash_loop_pages_and_stays_open_after_its_consumers_exit(count: int) -> None:
+    day = Day()
+    providers, consumers = zip(*day.start_applications(10)[:count], strict=True)
+    await day.idle(10 * MINUTE_MS)
+    with day.event("Some applications run for 3 s at a time", critical=1 if count == 8 else count):
+        for _ in range(7):
+            day.end_sessions(*providers)
+            await day.wait(12_000, 1_000)
+            providers = [day.start_application(number) for number in range(count)]
+            await day.wait(3_000, 1_000)
+        day.end_sessions(*providers)
+        await day.wait(5_000, 1_000)
+        day.end_sessions(*consumers)
+        await day.idle(HOUR_MS)
+
+
+async def test_orderly_stop_soon_after_a_recovery_does_not_page() -> None:
+    day = Day()
+    (provider, consumer), _ = day.start_applications(2)
+    await day.idle(10 * MINUTE_MS)
+    with day.event("An outage, and then a retirement", critical=1, ends=1):
+        day.end_sessions(provider)
+        await day.wait(MINUTE_MS)
+        provider = day.start_application(0)
+        for session in (consumer, provider):
+            await day.wait(20_000)
+            day.end_sessions(session)
+        await day.idle(HOUR_MS)
+
+
+async def test_application_that_is_missed_later_does_not_join_a_mass_failure() -> None:
+    day = Day()
+    sessions = day.start_applications(6)
+    await day.wait(MINUTE_MS)
+    day.end_sessions(sessions[4][1])
+    await day.idle(10 * MINUTE_MS)
+    with day.event("Five fail, of which one gets a consumer only later", critical=2):
+        day.end_sessions(*(provider for provider, _ in sessions[:5]))
+        await day.wait(100_000)
+        day.registry.start_consumer(["org.App4"])
+        await day.wait(MINUTE_MS)
+
+
+@pytest.mark.parametrize(("relapsed", "pages"), [(range(6), 0), (range(1), 1), (range(2, 10), 1)])
+@pytest.mark.parametrize("stragglers", [0, 1])
+async def test_only_a_crash_loop_of_its_members_continues_a_mass_failure(
+    relapsed: range, pages: int, stragglers: int
+) -> None:
+    day = Day()
+    providers = [provider for provider, _ in day.start_applications(11)]
+    await day.idle(10 * MINUTE_MS)
+    day.end_sessions(*providers[:6], *providers[10:] * stragglers)
+    await day.wait(2 * MINUTE_MS)
+    providers[:6] = map(day.start_application, range(6))
+    await day.wait(64_000)
+    with day.event("Applications fail soon after the recovery", critical=pages):
+        day.end_sessions(*(providers[number] for number in relapsed))
+        await day.wait(32_000)
+
+
+@pytest.mark.parametrize("is_stopped", [False, True])
+async def test_open_mass_failure_does_not_hide_the_next_one(is_stopped: bool) -> None:
+    day = Day()
+    sessions = day.start_applications(11, "interface")
+    await day.idle(10 * MINUTE_MS)
+    day.end_sessions(*(provider for provider, _ in sessions[:6]))
+    await day.wait(32_000)
+    if is_stopped:
+        day.registry.save().now += 6 * HOUR_MS
+        day.registry = SimulatedRegistry(day.registry, day.config)
+    await day.wait(12_000 if is_stopped else 10 * MINUTE_MS)
+    with day.event("Four of the other five fail with their consumers", critical=1):
+        day.end_sessions(*(session for pair in sessions[7:] for session in pair))
+        await day.wait(MINUTE_MS)
+
+
+async def test_mass_failure_pages_despite_an_open_group_and_after_a_silence_of_the_registry() -> None:
+    day = Day()
+    sessions = day.start_applications(14, "interface")
+    await day.idle(10 * MINUTE_MS)
+    with day.event("Four fail, and 24 s later nine more", critical=5):
+        for pairs in (sessions[:4], sessions[4:13]):
+            day.end_sessions(*(provider for provider, _ in pairs))
+            await day.wait(24_000)
+    day = Day()
+    sessions = day.start_applications(5, "interface")
+    await day.idle(10 * MINUTE_MS)
+    day.silence("/dubbo")
+    with day.event("Maintenance goes wrong", critical=1):
+        day.end_sessions(*(session for pair in sessions[1:] for session in pair))
+        await day.idle(3 * HOUR_MS)
+
+
+async def test_mass_failure_beyond_the_limit_of_problems_is_one_page(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("zkbridge.features.health.applications.MAX_PROBLEMS_PER_LAYOUT", 3)
+    day = Day()
+    sessions = day.start_applications(8)
+    await day.idle(2 * HOUR_MS)
+    for providers in (sessions[:7], sessions[7:]):
+        with day.event("Applications fail", critical=1):
+            day.end_sessions(*(provider for provider, _ in providers))
+            await day.wait(2 * MINUTE_MS)

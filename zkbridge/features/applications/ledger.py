@@ -5,14 +5,15 @@ always be dismissed, and closes after a day. Each entry has a kind, a path and a
 
     State      Meaning                                                        Next
     present    It exists.                                                     quiet, wanted or reported
-    recovered  It exists again after it was reported.                         the same; reported, if it soon leaves
+    recovered  It exists again after it was a problem.                        the same, but without a grace period
     quiet      It has left, but no client needs it, or it was too young.      wanted or reported; forgotten
     wanted     It is a problem, which ends if the demand for it ends.         quiet; reported, after the grace period
     reported   It is a problem, whether or not a client still asks for it.    dismissed; closed, after a day
     dismissed  A user has closed the problem.                                 forgotten
     closed     The problem has lasted for a day.                              forgotten
 
-An entry in any state becomes present or recovered when it returns. That is the only recovery.
+An entry in any state becomes present or recovered when it returns. That is the only recovery. Members are the
+exception: their group's history lists those that are present, so an entry is deleted when it returns or is dismissed.
 """
 
 from __future__ import annotations
@@ -49,7 +50,8 @@ class Kind(NamedTuple):
             entries are counted separately, so that short-lived services cannot displace a problem.
         min_age_ms: An entry that leaves at a lower age stays quiet.
         quiet_ms: How long a quiet entry is remembered. An entry that returns within this time keeps its age.
-        relapse_ms: A recovered entry that leaves again within this time is reported at once, whatever its age.
+        relapse_ms: A recovered entry that leaves again within this time, and is needed, is reported at once, whatever
+            its age. A crash loop thus stays one problem.
         max_unobserved_ms: An entry that has left during a longer time without a current tree is forgotten.
         is_pausing: Whether the time since it left or returned excludes the time without a current tree.
     """
@@ -72,7 +74,7 @@ INTERFACE = Kind("interface", 20_000, relapse_ms=120_000, max_unobserved_ms=ABSE
 DROPPED_INTERFACE = INTERFACE._replace(name="dropped-interface")
 PROVIDER = Kind("provider", 20_000, quiet_ms=3 * JOINT_FAILURE_MS, max_unobserved_ms=math.inf, is_pausing=True)
 CONSUMER = PROVIDER._replace(name="consumer")
-MASS_FAILURE = PROVIDER._replace(name="mass-failure")
+MASS_FAILURE = PROVIDER._replace(name="mass-failure", is_pausing=False)
 _KINDS = (MEMBER, ROLE, APPLICATION, SERVICE, INTERFACE, DROPPED_INTERFACE, PROVIDER, CONSUMER, MASS_FAILURE)
 
 
@@ -106,7 +108,7 @@ class Entry(msgspec.Struct, frozen=True, omit_defaults=True):
     Attributes:
         wanted_at_ms: When it became a problem. For any other absent entry, about when it was last needed.
         label: The text that its problem needs, such as a member's full name or an application's layout.
-        owner: The name of the application that an interface belongs to.
+        owner: The application that an interface belongs to, or the mass failure that an application belongs to.
     """
 
     state: State
@@ -138,16 +140,20 @@ _Entries = dict[str, Entry]
 _TIMES = ("first_seen_at_ms", "returned_at_ms", "left_at_ms", "wanted_at_ms")
 
 
+def _can_become_problem(entry: Entry, kind: Kind) -> bool:
+    return entry.state is State.QUIET and entry.left_at_ms - entry.first_seen_at_ms >= kind.min_age_ms
+
+
 def _advance(entry: Entry, kind: Kind, demand: Demand, now_ms: Ms) -> Entry:
     """Return the next state of an entry that is not in the tree."""
     if entry.is_present:
-        has_relapsed = entry.state is State.RECOVERED and now_ms - entry.returned_at_ms < kind.relapse_ms
-        state = State.REPORTED if has_relapsed else State.QUIET
+        is_relapse = entry.state is State.RECOVERED and now_ms - entry.returned_at_ms < kind.relapse_ms
+        state = State.REPORTED if is_relapse and demand in (Demand.WANTED, Demand.MISSED) else State.QUIET
         entry = replace(entry, state=state, left_at_ms=now_ms, wanted_at_ms=now_ms)
     if demand is Demand.NONE or demand is Demand.RETIRED:
         is_released = entry.is_problem if demand is Demand.RETIRED else entry.state is State.WANTED
         return replace(entry, state=State.QUIET) if is_released else entry
-    if entry.state is State.QUIET and entry.left_at_ms - entry.first_seen_at_ms >= kind.min_age_ms:
+    if _can_become_problem(entry, kind):
         entry = replace(entry, state=State.WANTED, wanted_at_ms=now_ms)
     if entry.state is State.WANTED and (demand is Demand.MISSED or now_ms - entry.wanted_at_ms >= GRACE_MS):
         return replace(entry, state=State.REPORTED)
@@ -195,7 +201,7 @@ class Ledger:
             first_seen_at_ms = min(created_at_ms or now_ms, now_ms)
             if now_ms - entry.left_at_ms < kind.quiet_ms:
                 first_seen_at_ms = min(first_seen_at_ms, entry.first_seen_at_ms)
-            state = State.RECOVERED if entry.state is State.REPORTED else State.PRESENT
+            state = State.RECOVERED if entry.is_problem else State.PRESENT
             entry = replace(entry, state=state, first_seen_at_ms=first_seen_at_ms, returned_at_ms=now_ms)
         self.put(kind, path, name, replace(entry, label=label or entry.label, owner=owner))
 
@@ -205,7 +211,7 @@ class Ledger:
         if entry is None:
             return None
         was_unobserved = now_ms - (self._observed_at_ms or now_ms) >= kind.max_unobserved_ms
-        if was_unobserved and (entry.is_present or entry.state is State.QUIET):
+        if was_unobserved and (entry.is_present or _can_become_problem(entry, kind)):
             return self.put(kind, path, name, None)
         if demand is Demand.UNKNOWN:
             return entry

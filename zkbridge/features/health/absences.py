@@ -21,7 +21,7 @@ class Absence(NamedTuple):
     Attributes:
         finding: Its ``subjects`` become the problem's members.
         dismiss: Called with the current time when the problem is dismissed.
-        subject: Set only if the subject is one of a Dubbo registry's applications.
+        subject: Set only for the outage of a Dubbo application, or for a mass failure, whose subject is its registry.
         is_unchecked: Whether Zooscope cannot see now if it is still missing.
         effects: The absences that this one explains.
         vanished: The application's declaration, if all of its znodes are missing.

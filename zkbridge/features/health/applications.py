@@ -73,11 +73,12 @@ _MEMBERSHIP_OUTAGE_EFFECT = "Members cannot join, and clients are not notified w
 _MAX_NAMED_APPLICATIONS = 5
 
 _RESTORE_REMEDY = "If the application's znodes were deleted, restore them before restarting any member."
-# These come last in a remedy, after the repair.
+# The advice to dismiss a problem comes last in a remedy, after the repair.
 _RETIRED_REMEDY = "If the application has been retired, delete its znodes, and dismiss this on Health."
 _REMOVED_REMEDY = "If you removed a member on purpose, dismiss this on Health."
 
-# For each layout and severity, so that a flood of services cannot hide Kafka. One problem counts the further ones.
+# Each layout and severity has this much room, so that 5,000 failed services cannot hide a problem of Kafka. One problem
+# then counts the 4,000 that are not listed.
 MAX_PROBLEMS_PER_LAYOUT = 1_000
 
 
@@ -106,7 +107,7 @@ class ApplicationMonitor:
         # By problem ID, the absences of the last evaluation, and the IDs that the problem only counts or explains.
         self._absences: dict[str, Absence] = {}
         self._parts: dict[str, list[str]] = {}
-        # By path, the findings of those absences.
+        # By path, what `add_absences` adds to a group's status.
         self._findings: dict[Path, list[ApplicationProblem]] = {}
 
     def add_absences(self, group: Group) -> Group:
@@ -141,7 +142,8 @@ class ApplicationMonitor:
         if access.problems:
             reason = "Applications that Zooscope has read before are unreadable."
 
-        # An election that has lost all of its candidates may have nothing left to show a fault.
+        # Only these groups can prove a recovery. For example, an election without candidates reports no fault, but has
+        # not recovered.
         present = {
             find_short_ancestor(path)
             for path, group in groups.items()
@@ -184,7 +186,9 @@ class ApplicationMonitor:
             for _, built in self._built.values()
             for problem in built
         ]
-        problems += self._build_absence_problems()  # That an application has vanished replaces what its remains show.
+        # An absence comes last, so that it replaces a problem with the same ID. For example, "Its znodes have vanished"
+        # replaces the missing controller that the remains of a deleted Kafka show.
+        problems += self._build_absence_problems()
         yield CheckResult(
             APPLICATION,
             self._limit({problem.id: problem for problem in problems}.values()),
@@ -289,10 +293,14 @@ class ApplicationMonitor:
         findings: dict[Path, list[ApplicationProblem]] = {}
         parts = {(path, key) for absence in absences for path, key in absence.effects if path == absence.path}
         for absence in absences:
-            if not absence.is_unchecked and (absence.path, absence.finding.key) not in parts:
-                # A group's status lists all of its problems, so it has room only for the first sentence of each.
-                message = absence.finding.message.partition(". ")[0].removesuffix(".") + "."
-                findings.setdefault(absence.path, []).append(replace(absence.finding, message=message, subjects=[]))
+            if absence.is_unchecked:
+                continue
+            # A group's status lists all of its problems, so it has room only for the first sentence of each.
+            message = absence.finding.message.partition(". ")[0].removesuffix(".") + "."
+            # A Dubbo application's service shows its outage too. A registry lists a mass failure without its parts.
+            paths = {path for path, _ in absence.effects if path in groups} | {absence.path}
+            for path in sorted(paths - {absence.path} if (absence.path, absence.finding.key) in parts else paths):
+                findings.setdefault(path, []).append(replace(absence.finding, message=message, subjects=[]))
         if findings != self._findings:
             self._findings = findings
             self.absences_changed.send()
@@ -322,14 +330,21 @@ class ApplicationMonitor:
 
     def _limit(self, problems: Iterable[Problem]) -> list[Problem]:
         """Replace the new problems for which there is no room with one that counts them. None ends to make room."""
-        counts = Counter(_get_kind(problem) for problem in self._tracker.tracked if problem.check == APPLICATION.id)
-        listed = []
+        # The parts of another problem, such as a mass failure, have room of their own, and send nothing if they lack
+        # it.
+        parts = {part for problem_ids in self._parts.values() for part in problem_ids}
+        tracked = (problem for problem in self._tracker.tracked if problem.check == APPLICATION.id)
+        counts = Counter((_get_kind(problem), problem.id in parts) for problem in tracked)
+        listed, omitted = [], set()
         excess: dict[tuple[str, Severity], list[str]] = {}
         for problem in problems:
             if self._tracker.get_start(problem.id) is None:
-                counts[kind := _get_kind(problem)] += 1
-                if counts[kind] > MAX_PROBLEMS_PER_LAYOUT:
-                    excess.setdefault(kind, []).append(problem.id)
+                kind, is_part = _get_kind(problem), problem.id in parts
+                counts[kind, is_part] += 1
+                if counts[kind, is_part] > MAX_PROBLEMS_PER_LAYOUT or problem.caused_by in omitted:
+                    omitted.add(problem.id)
+                    if not is_part:
+                        excess.setdefault(kind, []).append(problem.id)
                     continue
             listed.append(problem)
         for (layout, severity), problem_ids in excess.items():

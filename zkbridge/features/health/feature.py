@@ -40,7 +40,7 @@ from zkbridge.features.health.server_reports import ServerReports
 from zkbridge.features.health.server_resources import ServerResourcesMonitor, ZxidMonitor
 from zkbridge.features.health.session_churn import SessionChurnMonitor
 from zkbridge.features.health.silences import Silences
-from zkbridge.features.health.subjects import list_aliases, resolve_subject
+from zkbridge.features.health.subjects import describe_subject, list_aliases, resolve_subject
 from zkbridge.features.health.tracker import ProblemTracker
 from zkbridge.features.health.tree_monitor import TreeMonitor
 from zkbridge.features.health.zooscope import ZooscopeMonitor
@@ -92,7 +92,7 @@ class ServerChecks:
 
         def on_report(report: ServerMetricsReport, now_ms: Ms) -> None:
             reports.add(report)
-            faults.add_report(report.shift(-context.clock_steps_ms))  # It only measures the time between reports.
+            faults.add_report(report.shift(-context.clock_steps_ms))  # The monitor measures only intervals.
             resources.add_report(report)
             churn.add_report(report)
 
@@ -324,7 +324,8 @@ class HealthFeature:
     def _publish(self, ranked: Sequence[Problem], now_ms: Ms) -> None:
         public_results = [result for result in self.results if not result.check.is_security]
         security_results = [result for result in self.results if result.check.is_security]
-        # Security problems are always advice. If a failure keeps its check from running, advice may be one of them.
+        # Advice is public only if its check has run and is public. If the ACL check has crashed, for example, its
+        # earlier advice has no result, and must stay in the security report.
         public_checks = {result.check.id for result in public_results}
 
         def split(items: Sequence[_ItemT]) -> tuple[list[_ItemT], list[_ItemT]]:
@@ -359,10 +360,8 @@ class HealthFeature:
     def _describe_coverage(self, silence: Silence, problems: Sequence[Problem]) -> Silence:
         count = self._silences.count_covered(silence, problems)
         coverage = f"It matches {format_count(count, 'active problem') if count else 'no active problem'}."
-        server_ids = {probe.member.id for probe in self._ensemble.state.probes}
-        if silence.subject.isdecimal() and silence.subject not in server_ids:
-            coverage += f" Zooscope knows no server {silence.subject}."
-        return replace(silence, coverage=coverage)
+        subject = "" if silence.problem else describe_subject(silence.subject, self._detector, self._ensemble.state)
+        return replace(silence, coverage=f"{coverage} {subject}".strip())
 
     def _explain_unknown_status(self) -> str:
         """Return why Zooscope cannot read the tree or confirm the quorum, or '' if it can do both."""

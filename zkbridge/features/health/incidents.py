@@ -55,7 +55,8 @@ class IncidentLog:
         records.register(
             Collection("incidents", Incident, list_records, restore, lambda: self.changed.count, discard, shift=_shift)
         )
-        # A crash just after a notification must neither lose its incident nor revive a resolved problem.
+        # Save at once. Otherwise, after a crash, a notification could link to an unknown incident, or a resolved
+        # problem could be active again.
         self._opened_or_ended.connect(records.save_soon)
 
     def assign(self, problem: Problem, now_ms: Ms) -> Problem:

@@ -33,6 +33,7 @@ from zkbridge.storage import records as storage
 from zkbridge.zookeeper.command_client import UserWrite
 
 MAX_USER_WRITES = 1_000
+MAX_STREAM_WAIT_MS = 60_000
 _ROUNDING_ERROR_MS = 0.1
 
 _TRANSIENT_KINDS = ("ephemeral", "container")
@@ -60,7 +61,8 @@ class _WatchedPath:
         unreported: The first change since the last evaluation.
         has_unreadable: Whether the subtree has an unreadable znode, or None if that must be found out again.
         znode_count: The number of readable persistent znodes. After a restart, only this shows a deletion.
-        counted_generation: The `Tree.generation` in which those znodes were counted, or None before the first count.
+        counted_in: The `Tree.generation` in which those znodes were counted, and whether the transaction stream had
+            marked the containers. None before the first count.
     """
 
     known_zxid: int
@@ -68,7 +70,7 @@ class _WatchedPath:
     latest: Occurrence | None = None
     has_unreadable: bool | None = None
     znode_count: int = 0
-    counted_generation: int | None = None
+    counted_in: tuple[int, bool] | None = None
 
 
 class ChangeWatcher:
@@ -98,7 +100,7 @@ class ChangeWatcher:
             for recursive, by_path in ((False, self._znodes), (True, self._subtrees)):
                 for path, watched in by_path.items():
                     key = _format_key(path, recursive=recursive)
-                    if watched.counted_generation is not None:
+                    if watched.counted_in is not None:
                         seen[key] = _Seen(watched.known_zxid, watched.znode_count)
                     elif key in self._seen:
                         seen[key] = self._seen[key]
@@ -129,19 +131,27 @@ class ChangeWatcher:
         watched = (self._subtrees if rule.recursive else self._znodes).get(rule.path)
         if watched is None:
             return None
-        if watched.counted_generation != self._tree.generation and self._is_tree_current:
+        tree_state = self._tree.generation, self._context.session.uses_transaction_stream
+        if watched.counted_in != tree_state and self._is_tree_current and not self._awaits_containers(now_ms):
             self._scan(rule, watched, now_ms)
+            watched.counted_in = tree_state
         if watched.unreported is not None:
             watched.latest = Occurrence(self._describe(watched.unreported, now_ms), self._context.to_monotonic(now_ms))
             watched.unreported = None
         return watched.latest
 
+    def _awaits_containers(self, now_ms: Ms) -> bool:
+        """Return whether the transaction stream may be about to show which of the znodes are containers."""
+        session = self._context.session
+        is_connecting = self._context.has_learner and not session.uses_transaction_stream
+        return is_connecting and now_ms - session.since < MAX_STREAM_WAIT_MS
+
     def _scan(self, rule: Rule, watched: _WatchedPath, now_ms: Ms) -> None:
         """Count the znodes. The first time, also compare them with what the previous run last saw."""
         seen = self._seen.pop(_format_key(rule.path, recursive=rule.recursive), None)
-        if watched.counted_generation is not None:  # The database was unusable until this run had its own count.
+        if watched.counted_in is not None:  # The database was unusable until this run had its own count.
             seen = None
-        watched.znode_count, watched.counted_generation = 0, self._tree.generation
+        watched.znode_count = 0
         change = ""
         for path, znode in islice(self._tree.walk(rule.path), None if rule.recursive else 1):
             if _is_readable_persistent(znode):
@@ -181,7 +191,8 @@ class ChangeWatcher:
                 subtree.has_unreadable = None
         is_write = _is_persistent_write(difference)
         count_change = _is_readable_persistent(new) - _is_readable_persistent(old)
-        if not (is_write or count_change):
+        is_container = new is not None and new.kind == "container"
+        if not (is_write or count_change or is_container):
             return
         lineage = [path, *ancestors(path)]
         is_write &= not any(member in self._tree.unreadable for member in lineage)
@@ -190,11 +201,12 @@ class ChangeWatcher:
             was_readable = old is not None and not old.is_unreadable
             if is_write and (was_readable or (new is not None and new.mzxid > watched.known_zxid)):
                 watched.unreported = watched.unreported or difference
-                watched.known_zxid = max(watched.known_zxid, new.mzxid if new else 0)
+            if new is not None and (is_write or is_container):  # After a restart, a container can look persistent.
+                watched.known_zxid = max(watched.known_zxid, new.mzxid)
 
     def _describe(self, difference: Difference, now_ms: Ms) -> str:
         path, new = abbreviate_path(difference.path), difference.new
-        if new is None:  # Only the log has the zxid of a deletion.
+        if new is None:  # The tree has no trace of a deleted znode, so its zxid comes from the change log.
             logged = self._context.change_log.latest(1, path)
             deletions = (change for change in logged if (change.kind, change.path) == ("deleted", path))
             change = next(deletions, Change(0, now_ms, "deleted", path))

@@ -48,12 +48,11 @@ from zkbridge.protocol.groups import ApplicationProblem
 
 # An application registers and removes its interfaces one at a time. One that it lacks for longer has been dropped.
 MIN_DROPPED_MS = 30_000
-# The same after an outage, when the application may still be starting, or crashing again.
+# After an outage, an application gets longer to register all interfaces, because it may be starting or crashing again.
 MIN_DROPPED_AFTER_OUTAGE_MS = 300_000
 MAX_DELETED_REGISTRIES = 10
 
 _KINDS = (INTERFACE, DROPPED_INTERFACE, MASS_FAILURE, PROVIDER, CONSUMER)
-_MASS_FAILURE_KEY = "mass-failure"
 _IMPACT = "Calls fail, and consumers that check for a provider fail to start."
 _EVIDENCE = "Zooscope has seen a provider, and the registry had consumers when it left, or since."
 _RETIRED = "has been retired, dismiss this on Health."
@@ -96,7 +95,8 @@ def find_outages(detector: ApplicationDetector, is_silenced: Callable[[Path, str
         if interfaces is None:
             outages.absences += [absence._replace(is_unchecked=True) for absence in registry.list_absences()]
         else:
-            registry.follow(partial(is_silenced, path))
+            # A silence of the whole registry covers a mass failure too, which is then sent if it outlasts the silence.
+            registry.follow((lambda application: False) if is_silenced(path, "") else partial(is_silenced, path))
             outages.absences += registry.list_absences()
     return outages
 
@@ -138,19 +138,19 @@ class _Registry:
             if entry is None or not entry.is_present or entry.owner != application:
                 ledger.note_presence(INTERFACE, path, key, now_ms, owner=application)
 
-        had_mass_failure = bool(ledger.get(MASS_FAILURE, path))
-        members, wave = mass_failures.find_members(ledger, path, self._list_consumed, is_silenced, now_ms)
-        for application in wave:
+        earlier_members = dict(ledger.get(MASS_FAILURE, path))
+        for application in mass_failures.follow_wave(ledger, path, self._list_consumed, is_silenced, now_ms):
             self.outages.postponed.update([(path, get_outage_key(application)), *self._list_services(application)])
-        self._follow_interfaces(members)
+        members = earlier_members | dict(ledger.get(MASS_FAILURE, path))
+        self._follow_interfaces({name for name, entry in ledger.get(MASS_FAILURE, path).items() if entry.is_problem})
         problems = self._group()
         for key, problem_key in problem_keys.items():
             if key not in interfaces.provided and key not in problems.get(problem_key, ()):
                 self.outages.unrecovered.add((path, problem_key))
         down = {name for name in members if get_outage_key(name) in problems}
         mass_failures.release_members(ledger, path, down, now_ms)
-        if had_mass_failure and (down or not members or members - interfaces.applications):
-            self.outages.unrecovered.add((path, _MASS_FAILURE_KEY))
+        for name in down | (members.keys() - interfaces.applications):
+            self.outages.unrecovered.add((path, members[name].owner))
 
     def _follow_interfaces(self, mass_failure: Set[str]) -> None:
         ledger, path, interfaces = self.ledger, self.path, self.interfaces
@@ -189,7 +189,7 @@ class _Registry:
         if is_running and not needed_key and get_interface_key(key) in interfaces.provided:
             return Demand.RETIRED  # Another version has replaced it, and its consumers are meant to leave.
         if is_running and kind is INTERFACE:
-            return Demand.NONE  # It may be about to be registered, or to be dropped.
+            return Demand.NONE  # The application may be about to register the interface.
         if not needed_key:
             return Demand.WANTED if has_failed_jointly and self._had_consumers(key, entry) else Demand.NONE
         # A consumer that starts after the provider has left may exit at once, long before the grace period ends.
@@ -225,11 +225,11 @@ class _Registry:
         return problems
 
     def list_absences(self) -> Iterator[Absence]:
-        members = {name: entry for name, entry in self.ledger.get(MASS_FAILURE, self.path).items() if entry.is_problem}
-        if members:
-            yield self._describe_mass_failure(members)
+        for key, members in mass_failures.list_mass_failures(self.ledger, self.path).items():
+            if down := {name: entry for name, entry in members.items() if entry.is_problem}:
+                yield self._describe_mass_failure(key, down)
         yield from (self._describe_outage(problem_key, entries) for problem_key, entries in self._group().items())
-        # These once had a provider, which Zooscope does not remember.
+        # The znodes of these interfaces show a former provider, but the ledger has none, as on the first start.
         if keys := sorted(filter(self._is_unexplained, self.interfaces.once_provided)):
             message = f"Consumers have no provider for {_format_interfaces(keys)}."
             remedy = f"Start a provider with the same version and group. If the provider {_RETIRED}"
@@ -250,7 +250,7 @@ class _Registry:
         )
         return all(entry is None or entry.state is State.CLOSED for entry in entries)
 
-    def _describe_mass_failure(self, members: dict[str, Entry]) -> Absence:
+    def _describe_mass_failure(self, key: str, members: dict[str, Entry]) -> Absence:
         """The text names no application, because an open alert would go on naming one that has recovered."""
         count = format_count(len(members), "is", "are")
         message = f"Most of its applications lost all of their providers within a minute. {count} still down."
@@ -258,11 +258,12 @@ class _Registry:
         return Absence(
             self.path,
             REGISTRY.title,
-            ApplicationProblem(message, remedy, "critical", _MASS_FAILURE_KEY, subjects=sorted(members)),
+            ApplicationProblem(message, remedy, "critical", key, subjects=sorted(members)),
             evidence="They had consumers within that minute. Health lists the applications that are still down.",
             impact=_IMPACT,
-            dismiss=lambda now_ms: self.ledger.forget(MASS_FAILURE, self.path),
+            dismiss=partial(self.ledger.dismiss, MASS_FAILURE, self.path, members),
             closes_at=max(entry.closes_at_ms for entry in members.values()),
+            subject=self.path,
             effects=tuple((self.path, get_outage_key(application)) for application in members),
         )
 

@@ -124,7 +124,8 @@ class QuorumMonitor:
         state = self._state
         is_standalone = [probe.mode for probe in state.probes] == ["standalone"]
         if not is_standalone and (state.provisional_ids or not state.has_probes):
-            # A problem about an address would resolve and begin again once the server's ID is known.
+            # Until a server's ID is known, its address stands for it. A problem about 'zk2:2181' would resolve, and
+            # begin again as one about '2'.
             for check in (SERVER_UNAVAILABLE, REPLICA_LAG, FAULT_TOLERANCE, EVEN_VOTERS):
                 yield CheckResult(check, skip_reason=UNKNOWN_MEMBERS)
             return
@@ -153,7 +154,7 @@ class QuorumMonitor:
         elif any(probe.mode != "mute" for probe in answering):
             message = "No server that Zooscope can reach is able to commit writes."
         elif answering or any(probe.failure == "tls" for probe in state.probes):
-            # Something is running there. The `disconnected` check explains why Zooscope cannot use it.
+            # A server answers at the address, so the `disconnected` check explains why Zooscope cannot use it.
             return CheckResult(ENSEMBLE_UNAVAILABLE, skip_reason="The servers do not report their state to Zooscope.")
         else:
             message = "Zooscope cannot reach any server. The ensemble may be down, or Zooscope may be cut off from it."
@@ -178,7 +179,8 @@ class QuorumMonitor:
             role = state.role(server_id)
             if probe.mode and role in SERVING_ROLES:
                 continue
-            # Silence counts only at an address that is certain. A failed TLS handshake says nothing about the server.
+            # A server is unreachable only if its address is certain. A failed TLS handshake does not show that it is
+            # down.
             is_unreachable = not probe.mode and probe.member.address_certainty == "known" and probe.failure != "tls"
             has_failed = is_unreachable or self._has_silent_address(server_id) or role in (*NOT_SERVING_ROLES, "down")
             if has_failed and server_id not in self._ensemble.restart_plan.restarting:

@@ -142,6 +142,11 @@ def build_report(ranked: Sequence[Problem], results: Sequence[CheckResult], unkn
     problems = [problem for problem in ranked if problem.severity != "advice"]
     advice = [problem for problem in ranked if problem.severity == "advice"]
     not_passed = {problem.check for problem in ranked}
+    pending = [
+        CheckName(item.check.id, item.check.title)
+        for item in results
+        if item.problems and item.check.id not in not_passed
+    ]
     not_passed.update(result.check.id for result in results if result.problems or result.skip_reason)
     passed = [CheckName(result.check.id, result.check.title) for result in results if result.check.id not in not_passed]
 
@@ -166,6 +171,7 @@ def build_report(ranked: Sequence[Problem], results: Sequence[CheckResult], unkn
         omitted_count=len(problems[MAX_LISTED_PROBLEMS:]) + len(advice[MAX_LISTED_PROBLEMS:]),
         counts=_count_problems(ranked),
         passed=passed,
+        pending=pending,
         skipped=_group_skipped(results),
     )
 

@@ -36,7 +36,8 @@ ONE_SHOT_REASON = "This rule watches for changes over time, so a one-time check 
 # Even with ``clear_for = 0``, a problem must last until the next evaluation, and long enough to be sent.
 MIN_OCCURRENCE_MS = 3_000
 
-# A change that is found after a reconnect is older than its problem.
+# The link to the history begins this long before the problem, because a change that is found after a reconnect is
+# older.
 LINK_MARGIN_MS = 3_600_000
 # The end of a link's period is rounded up, so that its problem does not change every second.
 LINK_STEP_MS = 60_000
@@ -174,7 +175,7 @@ class ThresholdKind(RuleKind):
                 measurement = Measurement(reading.value, self.unit)
                 problem = replace(problem, members=reading.members, omitted_member_count=reading.omitted_member_count)
                 problems.append(replace(problem, measurement=measurement))
-            elif reading.is_lower_bound:  # It can raise a problem, but not clear one.
+            elif reading.is_lower_bound:  # The true value may be beyond the limit, so no problem may resolve.
                 unchecked.append(subject)
         skip_reason = self.explain_missing_data() if len(unchecked) == len(readings) else ""
         return CheckResult(check, problems, skip_reason, unchecked_subjects=unchecked)

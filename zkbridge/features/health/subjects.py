@@ -15,6 +15,7 @@ from zkbridge.model.text import format_names, sanitize_name
 from zkbridge.model.znode import name_of
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.groups import format_application
+from zkbridge.protocol.prefixes import covers
 from zkbridge.protocol.problems import Problem
 
 # A page can add details in parentheses, as in "Server 2 (zk2:2181, leader)".
@@ -26,19 +27,20 @@ def resolve_subject(
     text: str, detector: ApplicationDetector, ensemble: EnsembleState, problems: Iterable[Problem]
 ) -> str:
     """Return the subject that a user means, such as '2' for 'Server 2', or raise `CommandError`."""
-    if text.startswith("/"):
-        return text
+    if (path := text.strip()).startswith("/"):
+        return "/" + "/".join(filter(None, path.split("/")))
     name = " ".join(text.casefold().split())
     if name in (ENSEMBLE, ZOOSCOPE):
         return name
-    if match := _SERVER.fullmatch(name):
-        return str(int(match[1]))
     if match := _SESSION.fullmatch(name):
         return format_hex(int(match[1], 16))
     subjects = {subject for shown, subject in _list_names(detector, ensemble, problems) if shown.casefold() == name}
+    if match := _SERVER.fullmatch(name):  # An application can be named "server1" too, but "1" is always the server.
+        subjects = {str(int(match[1])), *(() if name.isdecimal() else subjects)}
     # A Dubbo application and its service are one subject.
     for registry in detector.interfaces:
-        subjects -= {get_service_path(registry, name_of(item)) for item in subjects if item.startswith(f"{registry}/")}
+        services = {item for item in subjects if item == get_service_path(registry, name_of(item))}
+        subjects -= {item for item in services if get_subject(registry, name_of(item)) in subjects - {item}}
     if len(subjects) == 1:
         return subjects.pop()
     if subjects:
@@ -59,12 +61,28 @@ def _list_names(
         yield format_application(group.layout, group.path), group.path
         if not group.is_service:
             yield group.product, group.path
-    for kind in (INTERFACE, DROPPED_INTERFACE):
-        for registry in detector.ledger.list_paths(kind):
-            for application in {entry.owner for entry in detector.ledger.get(kind, registry).values()}:
-                yield application, get_subject(registry, application)
+    yield from _list_dubbo_applications(detector)
     # The application of a problem may have vanished. The name of a dropped interface would cover its whole application.
     yield from ((problem.subject_name, problem.subject) for problem in problems if not problem.registry)
+
+
+def _list_dubbo_applications(detector: ApplicationDetector) -> Iterator[tuple[str, str]]:
+    for kind in (INTERFACE, DROPPED_INTERFACE):
+        for registry in detector.ledger.list_paths(kind):
+            for application in {entry.owner for entry in detector.ledger.get(kind, registry).values()} - {""}:
+                yield application, get_subject(registry, application)
+
+
+def describe_subject(subject: str, detector: ApplicationDetector, ensemble: EnsembleState) -> str:
+    """Return a sentence that lets a user notice a mistake in the subject of a silence, or ''."""
+    if subject.isdecimal() and all(probe.member.id != subject for probe in ensemble.probes):
+        return f"Zooscope knows no server {subject}."
+    if not subject.startswith("/"):
+        return ""
+    aliases = list_aliases(detector, subject)
+    paths = [*(group.path for group in detector.groups()), *(path for _, path in _list_dubbo_applications(detector))]
+    names = sorted({name_of(path) for path in paths if covers(subject, path) or path in aliases})
+    return f"Applications: {format_names(names)}." if names else "No application is at or under this path."
 
 
 def list_aliases(detector: ApplicationDetector, subject: str) -> set[str]:

@@ -142,6 +142,7 @@ class ProblemTracker:
                 )
 
         resolved = []
+        closed = set()
         for problem_id, entry in list(self._entries.items()):
             result = results_by_check.get(entry.problem.check)
             current = observed.get(problem_id)
@@ -154,6 +155,7 @@ class ProblemTracker:
                 not is_seen and (user is not None or _has_expired(entry.problem, current, result, now_ms))
             ):
                 self._incidents.close(self._entries.pop(problem_id).problem, user or "", now_ms)
+                closed.add(problem_id)
                 continue
             if result is None or not _is_conclusive(result, entry.problem, current):
                 has_ended = _mark_unconfirmed(entry, result, now_ms)
@@ -163,6 +165,11 @@ class ProblemTracker:
                 del self._entries[problem_id]
                 if entry.problem.state == "active":
                     resolved.append(replace(entry.problem, state="resolved"))
+
+        # A cause that closes has not recovered, so there is no reason to wait for its effects to recover too.
+        for entry in self._entries.values():
+            if entry.problem.caused_by in closed and entry.problem.id in observed:
+                entry.problem = replace(entry.problem, caused_by="")
 
         # Causes come first, so that their effects can join their incidents.
         for problem in sorted(observed.values(), key=lambda problem: bool(problem.caused_by)):
@@ -227,8 +234,9 @@ class ProblemTracker:
             return
         cause = self._find_cause(problem, caused_by)
         if problem.state == "pending":
+            is_postponed = problem.id in result.postponed and not entry.is_flapping
             # Wait for a pending cause. Otherwise, one failure would be notified twice.
-            is_cause_pending = cause.state == "pending" if cause is not None else problem.id in result.postponed
+            is_cause_pending = cause.state == "pending" if cause is not None else is_postponed
             is_urgent = entry.is_flapping and not result.is_cause_undecided
             if is_cause_pending or not (is_urgent or self._has_lasted(problem.since or now_ms, check, now_ms)):
                 return

@@ -54,7 +54,7 @@ REPLY_OVERHEAD_BYTES = 16 + 4 + STAT.size
 # A setData request has a header, the lengths of the path and of the data, and a version.
 REQUEST_OVERHEAD_BYTES = 8 + 4 + 4 + 4
 
-# A name has a length prefix, and there are too few names of one byte for a long list.
+# Each listed name has a length prefix of 4 bytes. It has at least 2 more, because there are only 127 names of one byte.
 MIN_LISTED_NAME_BYTES = 4 + 2
 
 # Sizes are tracked once they reach this fraction of their limit, so that a trend is known before the first warning.

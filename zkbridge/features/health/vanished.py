@@ -20,12 +20,14 @@ from zkbridge.protocol.groups import ApplicationProblem
 from zkbridge.protocol.problems import Problem
 from zkbridge.runtime.context import Context
 
-# How long an application must still exist after its last member has left, unless it is reported as down.
+# An application whose znodes disappear within this time of its last member has vanished. If they disappear later, it
+# was retired, unless it is reported as down.
 MAX_EMPTY_MS = 60_000
 # After this long without members, an application's problem already describes a complete outage.
 MIN_DOWN_MS = 15_000
 
-# The only member of a vanished application's problem. Silences and notifications treat it as a further failure.
+# A vanished application's problem lists this as its only member. A silence for "broker 1" then stops covering it, and
+# an open alert gets an update.
 ALL_MEMBERS = "all members"
 
 CRITICAL_IMPACT = "The application, or some of its data, is probably unavailable to its clients."

@@ -69,11 +69,11 @@ UNREADABLE_TOP_LEVEL = Check(
     "denies access. If they are correct, add Zooscope to the ACLs, or silence this advice.",
 )
 
-# Other checks report these causes.
+# The learner cannot connect for these reasons, such as on-demand mode, but other checks report them.
 LEARNER_WAITING_CODES = (ON_DEMAND, "learner-moved-backwards")
 
 MAX_LISTED_PATHS = 5
-# The check runs every second.
+# The check runs every second, so it examines only this many paths.
 MAX_EXAMINED_PATHS = 5_000
 
 

@@ -154,7 +154,9 @@ class Sender:
         self._bot = BOT_CODE_FIELDS.get(url.partition("://")[0].lower())
         self._failures: list[Failure] = []
         self._has_bot_failed = False
-        # The recipients that the mail server has accepted, and those that it refuses permanently.
+        # The recipients that were offered to the mail server, those that it has accepted, and those that it refuses
+        # permanently.
+        self._tried: set[str] = set()
         self._accepted: set[str] = set()
         self._refused: set[str] = set()
         self._login_rejection: smtplib.SMTPAuthenticationError | None = None
@@ -162,7 +164,7 @@ class Sender:
         observe(requests.Session, "send", self._note_http)
         for step in get_args(SmtpStep):
             observe(smtplib.SMTP, step, partial(self._note_smtp, step))
-        for owner in (ssl.SSLSocket, ssl.SSLObject):  # For the plugins that use neither library.
+        for owner in (ssl.SSLSocket, ssl.SSLObject):  # Some plugins use neither requests nor smtplib.
             observe(owner, "do_handshake", self._note_handshake)
 
     def send(self, service: apprise.Apprise, request: dict[str, Any]) -> Failure | None:
@@ -175,8 +177,15 @@ class Sender:
             add_slack_fallback()
         elif isinstance(plugin, NotifyEmail):
             skip_recipients(plugin, set(request["reached"]))
+        recipients = _list_recipients(plugin) if isinstance(plugin, NotifyEmail) else set()
         is_sent = service.notify(body, title, request["type"], body_format=body_format)
-        missed = _list_recipients(plugin) - self._accepted if isinstance(plugin, NotifyEmail) else set()
+        # A server hangs up after the reply 421, so the recipients after that one need a new connection.
+        tried_count = 0
+        while isinstance(plugin, NotifyEmail) and tried_count < len(self._tried) < len(recipients):
+            tried_count = len(self._tried)
+            skip_recipients(plugin, set(map(hash_address, self._tried)))
+            service.notify(body, title, request["type"], body_format=body_format)
+        missed = recipients - self._accepted
         if is_sent and not (self._has_bot_failed or missed):
             return None
         failure = self._failures[-1] if self._failures else UNCONFIRMED
@@ -198,8 +207,11 @@ class Sender:
         # After a rejection, smtplib tries the next login method. Some servers have hung up by then.
         if step == "login" and isinstance(result, Exception):
             result = self._login_rejection or result
+        recipients = arguments[2] if step == "sendmail" else ()
+        if recipients and isinstance(result, smtplib.SMTPServerDisconnected) and self._failures:
+            return  # The server has hung up after the previous recipient.
+        self._tried.update(recipients)
         if step == "sendmail" and isinstance(result, dict):
-            _, _, recipients, *_ = arguments
             self._accepted |= set(recipients) - result.keys()
             result = result and smtplib.SMTPRecipientsRefused(result)  # These are the refused cc and bcc addresses.
         if isinstance(result, Exception):

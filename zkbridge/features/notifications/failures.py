@@ -104,8 +104,9 @@ def describe_status(status: int, retry_after: str = "") -> Failure:
     cause, remedy = _HTTP_STATUSES.get(status, (cause, remedy))
     outcome = Outcome.UNSENT if status in _TEMPORARY_HTTP_STATUSES else outcome
     delay_seconds = 0.0
-    with contextlib.suppress(urllib3.exceptions.InvalidHeader, ValueError, OverflowError):
-        delay_seconds = min(urllib3.Retry().parse_retry_after(retry_after), MAX_RETRY_AFTER_SECONDS)
+    if status in (429, 503):  # With another status, the header concerns only this request.
+        with contextlib.suppress(urllib3.exceptions.InvalidHeader, ValueError, OverflowError):
+            delay_seconds = min(urllib3.Retry().parse_retry_after(retry_after), MAX_RETRY_AFTER_SECONDS)
     return Failure(f"The server {cause} (HTTP {status}). {remedy}", outcome, delay_seconds)
 
 

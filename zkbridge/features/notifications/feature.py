@@ -138,7 +138,8 @@ class NotificationsFeature:
             self._changed.send()
         is_standby = election is not None and not election.role.sends
         pending = {problem.id for problem in self._health.tracker.tracked if problem.state == "pending"}
-        if explain_unusable_tree(self._context):  # An application that had recovered may have failed again.
+        # Without a current tree, no alert may end its `KEEP_FIRING_MS`, because its application may have failed again.
+        if explain_unusable_tree(self._context):
             outboxes = self.notifier.outboxes.values()
             pending.update(key for outbox in outboxes for alert in outbox.alerts.values() for key in alert.members)
         self.notifier.update(problems, self._monitor.rules, is_standby, now_ms, pending)

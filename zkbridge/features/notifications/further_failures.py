@@ -28,8 +28,9 @@ class FurtherFailures:
     """
 
     is_due: bool = False
-    # When each announced member was last failing, and when as many were as have been announced.
+    # By name, when each member that a notification has named was last failing.
     _announced_names: dict[str, Ms] = field(default_factory=dict)
+    # The most members that one notification has reported, and when that many were last failing together.
     _announced_count: float = 0
     _count_reached_at_ms: Ms = 0
     _failed_since: dict[str, Ms] = field(default_factory=dict)
@@ -43,7 +44,8 @@ class FurtherFailures:
         is_truncated = problem.omitted_member_count > 0 or ALL_MEMBERS in problem.members
         has_more = _count_members(problem) > self._announced_count
         if (is_truncated or self._was_truncated) and not has_more:
-            # A recovery makes room in the list for names that were only counted until now.
+            # If 25 members have failed, only 20 are named. When one recovers, the 21st gets its name listed, which must
+            # not count as a further failure.
             self._announced_names |= dict.fromkeys(problem.members, now_ms)
         self._was_truncated = is_truncated
         self._failed_since = {name: self._failed_since.get(name, now_ms) for name in problem.members}
@@ -55,7 +57,7 @@ class FurtherFailures:
         else:
             lasting = {name for name, since_ms in self._failed_since.items() if since_ms <= cutoff_ms}
             is_worse = len(lasting) > self._announced_count or not lasting.issubset(self._announced_names)
-        # Without data, the members may have returned long ago.
+        # An unconfirmed problem sends no update, because its members may have returned since Zooscope last saw them.
         is_known = problem.unconfirmed_since is None
         is_too_soon = self._updated_at_ms is not None and now_ms - self._updated_at_ms < MIN_UPDATE_INTERVAL_MS
         self.is_due = is_worse and is_known and not is_too_soon

@@ -32,7 +32,7 @@ MAX_FURTHER_NAMES = 4
 MAX_HEADLINE_CHARS = 140
 MAX_CLUSTER_CHARS = 60
 
-# Begins the `Notification.problem` of a group, and no problem ID.
+# The `Notification.problem` of a group begins with this, as in '*application:1'. No problem's ID does.
 GROUP_PREFIX = "*"
 
 # Matches the positions at which a zero-width space breaks the syntax of a mention or a link.

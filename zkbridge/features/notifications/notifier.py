@@ -80,7 +80,7 @@ class Notifier:
         for name, outbox in list(self.outboxes.items()):
             if outbox.receiver not in config.receivers:
                 del self.outboxes[name]
-                outbox.alerts.clear()  # A later receiver of this name must not inherit them.
+                outbox.alerts.clear()  # Otherwise, a new receiver with this name would restore the old alerts.
                 outbox.changed.send()
         for receiver in config.receivers:
             if receiver.name not in self.outboxes:

@@ -10,16 +10,18 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import itertools
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Callable, Container, Mapping
+from dataclasses import dataclass
 from typing import Literal
 
 import msgspec
 from msgspec.structs import replace
 
-from zkbridge.common.backoff import Backoff, add_jitter
+from zkbridge.common.backoff import add_jitter
 from zkbridge.features.health.applications import APPLICATION
 from zkbridge.features.health.check import rename_problem_id
+from zkbridge.features.health.mass_failures import is_mass_failure
 from zkbridge.features.notifications.failures import Failure, Outcome
 from zkbridge.features.notifications.further_failures import FurtherFailures
 from zkbridge.features.notifications.messages import (
@@ -39,7 +41,7 @@ from zkbridge.protocol.problems import SEVERITIES, Problem, Severity
 from zkbridge.runtime.signals import Signal
 
 # Within this window, the first new problems of one check and severity get alerts of their own, and the others a group.
-# A group takes members only for as long, because a pager wakes nobody for an alert that is already open.
+# A group takes new members only during that window, because a pager calls no one for an alert that is already open.
 GROUPING_WINDOW_MS = 60_000
 MAX_OWN_ALERTS_PER_WINDOW = 3
 GROUP_UPDATE_INTERVAL_MS = 30_000
@@ -50,6 +52,9 @@ KEEP_FIRING_MS = 120_000
 
 INITIAL_RETRY_DELAY_SECONDS = 1.0
 MAX_RETRY_DELAY_SECONDS = 60.0
+# If 100 notifications fail, each one waits for 300 s, so that the retries do not keep a core busy. A critical alert is
+# exempt.
+RETRY_SECONDS_PER_NOTIFICATION = 3.0
 # After a rejected login, nothing but a test is sent for this long, because frequent attempts can lock the account.
 LOGIN_RETRY_DELAY_SECONDS = 300.0
 # A receiver that answers with a redirect may have acted on each attempt.
@@ -117,6 +122,16 @@ class Alert(msgspec.Struct, frozen=True):
         return replace(self, firing=firing, resolution=resolution, members=members)
 
 
+@dataclass
+class _Retry:
+    """The failed attempts to deliver one notification. ``due_at`` is on the event loop's clock."""
+
+    count: int = 0
+    redirect_count: int = 0
+    due_at: float = 0.0
+    outcome: Outcome | None = None
+
+
 class Outbox:
     """The alerts and the delivery state of one receiver.
 
@@ -132,18 +147,17 @@ class Outbox:
         self._wanted: Mapping[str, Notification] = {}
         self._problems: Mapping[str, Problem] = {}
         self._now_ms: Ms = 0
-        # By check and severity, when each alert of the last `GROUPING_WINDOW_MS` was opened, by `Notification.problem`.
+        # When each alert of the last `GROUPING_WINDOW_MS` was opened: by check and severity, and then by problem.
         self._opened_at: dict[tuple[str, Severity], dict[str, Ms]] = {}
-        # For each problem that has had failed members, while it is active or in an alert.
+        # By problem ID, what the receiver knows about its failed members, such as Kafka's missing brokers.
         self._failures: dict[str, FurtherFailures] = {}
-        self._is_standby = True  # The first evaluation tells.
+        self._is_standby = True  # Nothing is sent before the first evaluation shows whether this bridge sends.
         self._wake = asyncio.Event()
         self._delivery = Delivery("unknown")
         # Until when nothing is sent, after a rejected login or a ``Retry-After``. This is on the event loop's clock.
         self._paused_until = 0.0
-        # By `Notification.id`, how often each due notification has failed, and how often with a redirect.
-        self._attempts: Counter[str] = Counter()
-        self._redirects: Counter[str] = Counter()
+        # By `Notification.id`. Each notification has its own delay, so that one that fails holds up no other.
+        self._retries: dict[str, _Retry] = {}
 
     @property
     def delivery(self) -> Delivery:
@@ -208,18 +222,16 @@ class Outbox:
 
     async def run(self, clock: Callable[[], Ms]) -> None:
         """Deliver notifications until canceled."""
-        backoff = Backoff(INITIAL_RETRY_DELAY_SECONDS, MAX_RETRY_DELAY_SECONDS)
+        loop = asyncio.get_running_loop()
         while True:
             self._wake.clear()
-            if not self._list_due():
+            due_times = [self._retries.get(item.id, _Retry()).due_at for item in self._list_due().values()]
+            if not due_times:
                 await self._wake.wait()
-            elif (delay_seconds := self._paused_until - asyncio.get_running_loop().time()) > 0:
+            elif (delay_seconds := max(min(due_times), self._paused_until) - loop.time()) > 0:
                 await self._wait(delay_seconds)
-            elif await self.deliver_next(clock()):
-                backoff.reset()
-            elif all(item.id in self._attempts for item in self._list_due().values()):
-                # Each notification gets its first attempt at once, so that one that fails holds up no other.
-                await self._wait(add_jitter(backoff.fail()))
+            else:
+                await self.deliver_next(clock(), loop.time())
 
     async def _wait(self, seconds: float) -> None:
         """Sleep, but only until there is a new notification."""
@@ -236,19 +248,19 @@ class Outbox:
             failures.on_clock_step(step_ms)
         self.changed.send()
 
-    async def deliver_next(self, now_ms: Ms) -> bool:
+    async def deliver_next(self, now_ms: Ms, loop_time: float = 0.0) -> bool:
         """Try once to deliver the most urgent notification, and return whether that finished it. One must be due."""
         due = self._list_due()
-        due_ids = {item.id for item in due.values()}
-        for counts in (self._attempts, self._redirects):
-            for notification_id in counts.keys() - due_ids:
-                del counts[notification_id]
-        name = min(
-            due, key=lambda key: (self._attempts[due[key].id], due[key].state != "firing", -_rank(due[key].severity))
-        )
+        self._retries = {item.id: self._retries[item.id] for item in due.values() if item.id in self._retries}
+
+        def get_priority(name: str) -> tuple[float, bool, bool, int]:
+            item, retry = due[name], self._retries.get(due[name].id, _Retry())
+            return max(retry.due_at, loop_time), retry.count > 0, item.state != "firing", -_rank(item.severity)
+
+        name = min(due, key=get_priority)
         notification = due[name]
         alert = self.alerts[name]
-        is_retry = bool(notification.reached)  # It has the content of its first attempt.
+        is_retry = bool(notification.reached)  # A retry for some recipients has the text of the first attempt.
         sent = {item.problem: self._problems[item.problem] for item in self._list_wanted(alert) if not is_retry}
         named = {item.problem for item in self._sort_members(alert)[: 1 + MAX_FURTHER_NAMES]}
         is_announced = alert.sender == "this" and any(member.is_sent for member in alert.members.values())
@@ -258,9 +270,8 @@ class Outbox:
             self.changed.send()
         result = await self._send(notification, now_ms)
         outcome = _get_outcome(result)
-        self._attempts[notification.id] += 1
-        self._redirects[notification.id] += outcome is Outcome.REDIRECTED
-        is_delivered = outcome in (None, Outcome.PARTIAL) or self._redirects[notification.id] >= MAX_REDIRECTED_ATTEMPTS
+        retry = self._record_retry(notification, outcome, loop_time)
+        is_delivered = outcome in (None, Outcome.PARTIAL) or retry.redirect_count >= MAX_REDIRECTED_ATTEMPTS
         notification = replace(notification, reached=result.reached if isinstance(result, Failure) else ())
         # Problems may have begun or ended in the meantime.
         if (current := self.alerts.get(name)) is None:
@@ -286,8 +297,18 @@ class Outbox:
         self.changed.send()
         is_finished = is_delivered and not notification.reached
         if is_finished:
-            del self._attempts[notification.id], self._redirects[notification.id]
+            del self._retries[notification.id]
         return is_finished
+
+    def _record_retry(self, notification: Notification, outcome: Outcome | None, loop_time: float) -> _Retry:
+        retry = self._retries.setdefault(notification.id, _Retry())
+        delay_seconds = min(INITIAL_RETRY_DELAY_SECONDS * 2 ** min(retry.count, 16), MAX_RETRY_DELAY_SECONDS)
+        if (notification.state, notification.severity) != ("firing", "critical"):
+            delay_seconds = max(delay_seconds, RETRY_SECONDS_PER_NOTIFICATION * (len(self._retries) - 1))
+        retry.count += 1
+        retry.redirect_count += outcome is Outcome.REDIRECTED
+        retry.due_at, retry.outcome = loop_time + add_jitter(delay_seconds), outcome
+        return retry
 
     async def send_test(self, notification: Notification, now_ms: Ms) -> Result:
         """Try once to deliver a test notification. If it may have arrived, its resolution follows like any other."""
@@ -304,6 +325,9 @@ class Outbox:
         self._delivery = record_attempt(self._delivery, self.receiver.name, result, now_ms)
         if not isinstance(result, Failure) or result.outcome is Outcome.PARTIAL:
             self._paused_until = 0.0
+            for retry in self._retries.values():  # The receiver works again, so what failed for that reason can follow.
+                if retry.outcome in (Outcome.UNSENT, Outcome.LOGIN_REJECTED):
+                    retry.due_at = 0.0
         elif result.outcome is Outcome.LOGIN_REJECTED:
             self._paused_until = asyncio.get_running_loop().time() + LOGIN_RETRY_DELAY_SECONDS
         elif result.retry_after_seconds:
@@ -328,7 +352,7 @@ class Outbox:
         lower_ranks = []
         for key, member in alert.members.items():
             problem = self._problems.get(key)
-            if problem is None and member.resolved_at is None:  # It was closed, which is sent at once.
+            if problem is None and member.resolved_at is None:  # A dismissal is sent without waiting for `keep_ms`.
                 continue
             if problem is not None and problem.state == "resolved":
                 member = replace(member, eased_at=member.eased_at or now_ms, resolved_at=problem.resolved_at or now_ms)
@@ -336,7 +360,7 @@ class Outbox:
                 member = replace(member, eased_at=member.eased_at or now_ms, resolved_at=None)
             elif problem is not None:
                 if alert.sender == "none" and (problem.silence or problem.caused_by):
-                    return None  # Any other members are opened again.
+                    return None  # The alert was never sent. `_open_alerts` gives its other members a new one.
                 # A silenced problem counts as unsent, so that it is sent again if it outlasts its silence. So does any
                 # problem on a standby bridge, which cannot know what the sender delivered before a takeover.
                 is_sent = member.is_sent and not (problem.silence or self._is_standby)
@@ -380,12 +404,15 @@ class Outbox:
 
     def _choose_alert(self, new: Notification, now_ms: Ms) -> tuple[str, Severity]:
         """Return the `Notification.problem` and the severity of the alert for a new problem."""
+        if is_mass_failure(new.problem):  # In an open group, it would be only an update.
+            return new.problem, new.severity
         recent = self._opened_at.setdefault((new.alert, new.severity), {})
         group = next((name for name in recent if name.startswith(GROUP_PREFIX)), "")
         if new.problem in recent or len(recent) - bool(group) < MAX_OWN_ALERTS_PER_WINDOW:
             name = new.problem
         else:
-            # Unlike a time, the lowest free number is likely to be the same on a standby bridge.
+            # A group is named after the lowest free number, as in '*application:1'. A standby bridge is likely to
+            # choose the same name, and can then resolve the group after a takeover.
             names = (f"{GROUP_PREFIX}{new.alert}:{number}" for number in itertools.count(1))
             name = group or next(name for name in names if format_alert_name(name, new.severity) not in self.alerts)
         recent.setdefault(name, now_ms)
@@ -394,7 +421,8 @@ class Outbox:
     def _join(self, firing: Notification, problem_ids: list[str]) -> None:
         """Add members to an alert. If its resolution is still waiting, the alert stays open instead."""
         alert = self.alerts.get(firing.name) or Alert(firing, {}, "another" if self._is_standby else "none")
-        # A problem takes its key back from a rule that had its name. The next evaluation opens that rule's own alert.
+        # If the rule 'lag' was renamed to 'lag-2', its alert still has the key of 'lag'. A new rule 'lag' takes that
+        # key over, and the next evaluation opens another alert for 'lag-2'.
         members = alert.members if firing.problem.startswith(GROUP_PREFIX) else {}
         members = members | dict.fromkeys(problem_ids, AlertMember())
         is_owed = firing.is_occurrence and not self._is_standby

@@ -18,7 +18,7 @@ import { renderLink } from "../../ui/links";
 import { renderEvents } from "../events";
 import { renderHeading, renderSection } from "./fragments";
 import { renderExplanation } from "./problem_details";
-import { getProblemTarget, getReports, INCIDENT_PARAM, renderStatusLabel } from "./problems";
+import { getProblemName, getProblemTarget, getReports, INCIDENT_PARAM, renderStatusLabel } from "./problems";
 import { renderSilenceButton } from "./silences";
 
 const REFRESH_INTERVAL_MS = 5_000;
@@ -104,9 +104,8 @@ export class IncidentPage extends AppComponent {
     // The incident's own copy of the problem does not follow its silence.
     const activeProblems = until === undefined ? getReports(view).flatMap(({ problems = [] }) => problems) : [];
     const activeProblem = activeProblems.find((candidate) => candidate.id === problem.id);
-    const title = (problem.check === "application" && (problem.subject_name || problem.application)) || problem.title;
     const exportUrl = clusterUrl(`/api/incidents/${encodeURIComponent(id)}/export`);
-    return html`<h1 class="status-headline">Incident: ${escapeInvisible(title)}</h1>
+    return html`<h1 class="status-headline">Incident: ${escapeInvisible(getProblemName(problem))}</h1>
       <p>${renderStatusLabel(problem.severity)} ${renderMessage(problem.message)}</p>
       <p class="health-note">${period}</p>
       <div class="problem-actions">

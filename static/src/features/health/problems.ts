@@ -117,6 +117,16 @@ export function renderProblemMarker(view: ViewState, kind: Problem["subject_kind
   </small>`;
 }
 
+/** All applications share one check, so their problems are named after the application instead. */
+export function getProblemName({ check, subject_name: name, application, title }: Problem): string {
+  return (check === "application" && (name || application)) || title;
+}
+
+/** Returns '/services/cart' for the problem of '/dubbo/cart', because that service is the application's page. */
+function getServicePath({ registry, subject }: Problem): string {
+  return registry ? `${registry.replace(/[^/]*$/, "services")}${subject.slice(registry.length)}` : "";
+}
+
 /** Returns the subject, or for a Dubbo application, the registry whose page shows it. */
 export function getGroupPath({ registry, subject }: Problem): string {
   return registry || subject;
@@ -125,7 +135,11 @@ export function getGroupPath({ registry, subject }: Problem): string {
 function getSubjectProblems(view: ViewState, kind: Problem["subject_kind"], subject: string): Problem[] {
   return getReports(view)
     .flatMap(({ problems = [], advice = [] }) => [...problems, ...advice])
-    .filter((problem) => problem.subject_kind === kind && getGroupPath(problem) === subject);
+    .filter(
+      (problem) =>
+        problem.subject_kind === kind &&
+        [getGroupPath(problem), getServicePath(problem) || problem.subject].includes(subject),
+    );
 }
 
 /** Shows the cluster's status and its summary. `note` goes below them, and `action` next to the link. */

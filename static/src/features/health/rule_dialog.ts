@@ -233,12 +233,14 @@ export class RuleDialog extends Dialog {
     const { kind, path = "" } = this.draft;
     // A service's group is gone once ZooKeeper has removed its container, but its problem remains.
     const problem = this.view.store.value("health")?.problems?.find(({ subject }) => subject === path);
-    const isDubbo =
-      this.view.groups?.groups[String(path)]?.layout === "Dubbo" || problem?.application?.startsWith("Dubbo at ");
-    if (kind !== "members" || !isDubbo) return nothing;
+    const group = this.view.groups?.groups[String(path)];
+    const isDubboService = group
+      ? group.is_service && group.layout === "Dubbo"
+      : problem?.application?.startsWith("Dubbo at ");
+    if (kind !== "members" || !isDubboService) return nothing;
     const text =
       "Zooscope already pages when a Dubbo application loses its last provider while it has consumers. " +
-      "With this rule, such an outage is sent twice.";
+      "This rule would send that outage a second time.";
     return note("plain", text);
   }
 

@@ -10,7 +10,7 @@ import { Dialog } from "../../ui/dialog";
 import { FormController } from "../../ui/form";
 import { selectField, textField } from "../../ui/form_fields";
 import { renderSection } from "./fragments";
-import { getReports } from "./problems";
+import { getProblemName, getReports } from "./problems";
 
 const HOUR_SECONDS = 3_600;
 
@@ -81,7 +81,7 @@ export class SilenceDialog extends Dialog {
       this.durationSeconds = Number(value);
     });
     const content = problem
-      ? html`<h2 id="dialog-title">Silence “${escapeInvisible(problem.title)}”?</h2>
+      ? html`<h2 id="dialog-title">Silence “${escapeInvisible(getProblemName(problem))}”?</h2>
           <p>${renderMessage(problem.message)}</p>
           <p>
             The problem sends no new notifications, unless it becomes more severe or further members go missing. It
@@ -95,9 +95,10 @@ export class SilenceDialog extends Dialog {
   }
 
   private renderScopeAndStart(): TemplateResult[] {
-    const names = getReports(this.view).flatMap(({ counts = [], passed = [], skipped = [] }) => [
+    const names = getReports(this.view).flatMap(({ counts = [], passed = [], pending = [], skipped = [] }) => [
       ...counts,
       ...passed,
+      ...pending,
       ...skipped.flatMap(({ checks }) => checks),
     ]);
     this.checkIds ??= [...new Set(["", ...names.map(({ check }) => check)])].sort();

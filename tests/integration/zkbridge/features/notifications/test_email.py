@@ -79,6 +79,12 @@ async def test_deferred_recipient_neither_holds_up_nor_repeats_the_mails_of_the_
     assert (outbox.delivery.state, outbox.delivery.queued) == ("ok", 0)
 
 
+async def test_recipient_that_ends_the_connection_holds_up_no_other() -> None:
+    with run_mail_server("insecure") as server:
+        failure = await send(server.port, recipients="ann@example.com 421@example.com bob@example.com")
+    assert (sorted(list_recipients(server)), "(421)" in failure.error) == (["ann@example.com", "bob@example.com"], True)
+
+
 async def test_long_chinese_subject_is_folded() -> None:
     notification = replace(build_test_notification("test", "warning", "", "prod", "ann", 1.0), message="订单" * 65)
     with run_mail_server("insecure") as server:  # It refuses a line of more than 1,000 bytes.

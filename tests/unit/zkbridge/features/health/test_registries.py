@@ -120,6 +120,7 @@ def test_outage_of_a_dubbo_application_is_one_problem_until_a_provider_returns(m
     problems = registry.wait(MINUTE_MS)
     assert [key for key, problem in problems.items() if not problem.caused_by] == [SHOP]
     assert (problems[SHOP].severity, len(problems)) == ("critical", 1 if mode == "interface" else 2)
+    assert mode == "interface" or registry.value("groups").groups["/services/shop"].state == "critical"
     registry.end_session(consumer)
     registry.remove_containers()
     assert registry.wait(MINUTE_MS) == problems
@@ -326,3 +327,11 @@ def test_disabled_providers_are_one_outage() -> None:
         url = f"dubbo://h:1/{interface}?application=shop&disabled=true&version=1"
         registry.put(f"/dubbo/{interface}/providers/{quote(url, safe='')}", owner=1)
     assert list(registry.wait(10 * MINUTE_MS)) == [SHOP]
+
+
+def test_young_service_with_a_disabled_instance_stays_young_during_a_long_stop() -> None:
+    registry = SimulatedRegistry()
+    registry.start_service("api", is_enabled=False)
+    registry.wait(MINUTE_MS)
+    registry.save().now += 2 * HOUR_MS
+    assert not SimulatedRegistry(registry).wait(MINUTE_MS)

@@ -22,8 +22,11 @@ pytestmark = pytest.mark.usefixtures("virtual_time")
 
 
 def report(outbox: Outbox, *checks: str, now_ms: float = 1.0) -> None:
-    found = (Check(check, check, "server", "", "").build_problem("warning", "1", "Broken.") for check in checks)
-    problems = {problem.id: replace(problem, state="active", since=1.0) for problem in found}
+    problems = {}
+    for check in checks:
+        severity = "critical" if check == "critical" else "warning"
+        problem = Check(check, check, "server", "", "").build_problem(severity, "1", "Broken.")
+        problems[problem.id] = replace(problem, state="active", since=1.0)
     wanted = {key: build_notification(problem, "", "prod", "", now_ms) for key, problem in problems.items()}
     outbox.update(problems, wanted, pending=(), is_standby=False, now_ms=now_ms)
 
@@ -159,3 +162,13 @@ async def test_dingtalk_gets_fewer_than_20_messages_a_minute(monkeypatch: pytest
     await asyncio.sleep(60)
     task.cancel()
     assert worker.await_count == 19
+
+
+async def test_rejected_messages_do_not_delay_the_retries_of_a_critical_alert(mailbox: Mailbox) -> None:
+    checks = [f"check-{number}" for number in range(20)]
+    mailbox.failures = dict.fromkeys(checks, describe_status(400)) | {"critical": describe_status(503)}
+    mailbox.report(*checks)
+    await asyncio.sleep(600)
+    mailbox.report(*checks, "critical")
+    await asyncio.sleep(10)
+    assert mailbox.attempts.count(("critical", "firing")) >= 3
