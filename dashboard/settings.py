@@ -173,7 +173,7 @@ CSRF_COOKIE_PATH = COOKIE_PATH
 CSRF_COOKIE_HTTPONLY = True
 CSRF_COOKIE_SAMESITE = "Lax"
 CSRF_COOKIE_SECURE = SECURE_COOKIES
-CSRF_FAILURE_VIEW = "dashboard.core.errors.csrf_failure"
+CSRF_FAILURE_VIEW = "dashboard.accounts.login.csrf_failure"
 
 # Security headers
 CONTENT_SECURITY_POLICY = {

@@ -2,10 +2,11 @@
 
 import logging
 from typing import Any
+from urllib.parse import urlsplit
 
 from asgiref.sync import sync_to_async
 from django.conf import settings
-from django.contrib.auth import BACKEND_SESSION_KEY
+from django.contrib.auth import BACKEND_SESSION_KEY, SESSION_KEY
 from django.contrib.auth import views as auth_views
 from django.contrib.auth.forms import AuthenticationForm
 from django.http import HttpRequest, HttpResponse
@@ -94,14 +95,37 @@ class LogoutView(auth_views.LogoutView):
         return reverse("cluster")
 
 
+def csrf_failure(request: HttpRequest, reason: str = "") -> HttpResponse:
+    """Lead to the sign-in form if a form was left open until its session ended. Its CSRF token has ended with it."""
+    is_token_rejected = reason.startswith("CSRF ")  # Django's other reasons concern the Origin and Referer headers.
+    if is_token_rejected and request.path_info == "/login":
+        error = "This form has expired, or your browser blocks cookies. Sign in again."
+        return render_form(request, request.POST.get("next", ""), 403, error=error)
+    is_link = request.path_info.startswith((*csrf.SIGN_IN_PATHS, "/api/"))
+    if is_token_rejected and not is_link and SESSION_KEY not in request.session:
+        return render_ended_session(request, 403)
+    return errors.csrf_failure(request, reason)
+
+
+def render_ended_session(request: HttpRequest, status: int) -> HttpResponse:
+    """Answer a form with the sign-in form, which returns to the page of the form. The form's own URL may have none."""
+    try:
+        page_url = urlsplit(request.headers.get("Referer", ""))._replace(scheme="", netloc="").geturl()
+    except ValueError:
+        page_url = ""
+    return render_form(request, page_url, status, error="Your session has ended, so nothing was changed.")
+
+
 def render_form(
     request: HttpRequest, next_url: str, status: int = 200, *, error: str = "", is_invalid: bool = False
 ) -> HttpResponse:
     """Render the login form. After an ``error``, it keeps the username. ``is_invalid`` marks both fields."""
-    username = LoginForm(request, request.POST).get_username() if error else ""
+    is_retry = bool(error) and request.path_info == "/login"
+    username = LoginForm(request, request.POST).get_username() if is_retry else ""
     context = {
         "next": safe_next_url(next_url),
         "error": error,
+        "is_retry": is_retry,
         "is_invalid": is_invalid,
         "username": username if username.isprintable() else "",
         "current_username": request.user.get_username(),

@@ -69,6 +69,8 @@ NOT_CONNECTED = ErrorInfo(
     "not-found", "Zooscope is not connected to a cluster yet.", "An admin can connect to one in the browser."
 )
 
+NO_SUCH_CLUSTER = ErrorInfo("not-found", "This cluster does not exist.", "It may have been removed.")
+
 UNKNOWN_HOST = ErrorInfo(
     "bad-request",
     "Zooscope is not configured for this host name.",
@@ -158,7 +160,8 @@ def permission_denied(request: HttpRequest, exception: Exception) -> HttpRespons
 
 
 def page_not_found(request: HttpRequest, exception: Exception) -> HttpResponse:
-    return error_response(request, "not-found")
+    is_of_unknown_cluster = request.path_info.startswith("/c/") and not clusters.is_named_in_url(request)
+    return error_response(request, NO_SUCH_CLUSTER if is_of_unknown_cluster else "not-found")
 
 
 def explain_exception(exception: BaseException) -> ErrorInfo:

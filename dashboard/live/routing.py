@@ -2,11 +2,15 @@
 
 from typing import Any
 
+import msgspec
 from channels.generic.websocket import AsyncWebsocketConsumer
 from channels.routing import URLRouter
 from django.urls import path, re_path
 
+from dashboard.core import errors
 from dashboard.live.consumer import LiveConsumer
+from dashboard.live.hub import CLOSE_FORBIDDEN
+from zkbridge.protocol.frames import ErrorFrame
 
 
 class NotFoundConsumer(AsyncWebsocketConsumer):
@@ -14,6 +18,15 @@ class NotFoundConsumer(AsyncWebsocketConsumer):
 
     async def connect(self) -> None:
         await self.close()
+
+
+class RemovedClusterConsumer(AsyncWebsocketConsumer):
+    """Explain that a cluster is gone. A rejected handshake would look like a stopped server to a tab that is open."""
+
+    async def connect(self) -> None:
+        await self.accept()
+        await self.send(msgspec.json.encode(ErrorFrame(errors.NO_SUCH_CLUSTER)).decode())
+        await self.close(CLOSE_FORBIDDEN)
 
 
 class StrictURLRouter(URLRouter):
@@ -26,5 +39,6 @@ class StrictURLRouter(URLRouter):
 
 websocket_urlpatterns = [
     path("live", LiveConsumer.as_asgi()),
+    path("c/<name>/live", RemovedClusterConsumer.as_asgi()),
     re_path("", NotFoundConsumer.as_asgi()),
 ]

@@ -27,7 +27,7 @@ from dashboard.audit import audit_log
 from dashboard.audit.models import AuditEntry
 from dashboard.audit.removed_clusters import list_removed_clusters
 from dashboard.core import clusters, errors
-from dashboard.core.errors import RequestError, make_error
+from dashboard.core.errors import NO_SUCH_CLUSTER, RequestError, make_error
 from dashboard.jobs import store
 from dashboard.live.connections import Connections
 from dashboard.pages.views import render_page, sign_in_required
@@ -58,7 +58,6 @@ FORM_IS_OFF = make_error(
     "The clusters of this Zooscope are set in its configuration.",
     "Change them there. The Connect form is available only if 'zooscope serve' is started without a cluster.",
 )
-NO_SUCH_CLUSTER = make_error("not-found", "This cluster does not exist.", "It may have been removed.")
 ADMINS_ONLY = make_error("not-permitted", "Only admins can manage clusters.", "Ask an administrator.")
 UNCONFIRMED = make_error("unconfirmed", "Nothing was saved, because the change must be confirmed.")
 

@@ -124,6 +124,8 @@ def sign_in_required(permission: str = "") -> Callable[[View], View]:
             user, cluster_permissions, _ = await permissions.load_session_access(
                 request.session, clusters.get_cluster(request)
             )
+            if not user.is_authenticated and request.method == "POST":
+                return await sync_to_async(login.render_ended_session)(request, 401)
             if not user.is_authenticated:
                 return await sync_to_async(login.render_form)(request, request.get_full_path(), 401)
             if token_response := csrf.deliver_missing_token(request):

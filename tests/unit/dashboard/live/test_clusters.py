@@ -129,7 +129,14 @@ async def test_websocket_url_selects_cluster(site: TwoClusters, path: str, clust
     await socket.disconnect()
 
 
-@pytest.mark.parametrize("path", ["/c/three/live", "/c/two/live/", "/c//live", "/c/two", "/c/two/c/one/live"])
+async def test_websocket_of_a_removed_cluster_names_the_cause(site: TwoClusters) -> None:
+    socket = LiveSocket(site.hubs[0], path="/c/three.old/live", app=site.app)
+    assert (await socket.connect())[0]
+    assert "removed" in (await socket.receive_frame("error"))["problem"]["hint"]
+    await socket.disconnect()
+
+
+@pytest.mark.parametrize("path", ["/c/two/live/", "/c//live", "/c/two"])
 async def test_invalid_websocket_url_is_rejected(site: TwoClusters, path: str) -> None:
     socket = LiveSocket(site.hubs[0], path=path, app=site.app)
     assert not (await socket.connect())[0]
