@@ -22,6 +22,7 @@ from zkbridge.protocol.classroom import (
     ParticipantRequest,
     QuestionOpened,
     ShowPage,
+    SkipQuestion,
 )
 
 router = Router("classroom")
@@ -97,5 +98,5 @@ async def close_question(request: ApiRequest, body: CloseVoting) -> Done[Message
 
 
 @router.post("/classroom/question/skip", summary="Remove the question")
-async def skip_question(request: ApiRequest, body: Request) -> Done[Message]:
+async def skip_question(request: ApiRequest, body: SkipQuestion) -> Done[Message]:
     return await run_action(request, calls.CLASSROOM_QUESTION_SKIP, body)

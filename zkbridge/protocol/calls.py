@@ -296,7 +296,7 @@ CLASSROOM_END = _declare("classroom.end", Request, Message, "scenario.run")
 CLASSROOM_SHOW = _declare("classroom.show", classroom.ShowPage, Message, "scenario.run")
 CLASSROOM_QUESTION = _declare("classroom.question", classroom.AskQuestion, classroom.QuestionOpened, "scenario.run")
 CLASSROOM_QUESTION_CLOSE = _declare("classroom.question.close", classroom.CloseVoting, Message, "scenario.run")
-CLASSROOM_QUESTION_SKIP = _declare("classroom.question.skip", Request, Message, "scenario.run")
+CLASSROOM_QUESTION_SKIP = _declare("classroom.question.skip", classroom.SkipQuestion, Message, "scenario.run")
 
 # The commands that fail in on-demand mode, each with the name of its feature for the error message.
 NEEDS_MIRROR: dict[Command[Any, Any], str] = {

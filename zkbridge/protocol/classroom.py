@@ -163,7 +163,7 @@ class AnswerQuestion(Request, frozen=True):
 
 
 class AskQuestion(Request, frozen=True):
-    """``classroom.question``: replace the current question."""
+    """``classroom.question``: replace the current question. A scenario only interrupts an unmarked one."""
 
     text: str
     """The question."""
@@ -193,6 +193,13 @@ class CloseVoting(Request, frozen=True):
     """The letter of the correct option. If it is given, the answer is revealed."""
     explanation: str = ""
     """Why that option is correct."""
+    source: Annotated[Literal["lecturer", "scenario"], INTERNAL] = "lecturer"
+
+
+class SkipQuestion(Request, frozen=True):
+    """``classroom.question.skip``: remove the current question."""
+
+    source: Annotated[Literal["lecturer", "scenario"], INTERNAL] = "lecturer"
 
 
 class ParticipantHeartbeat(Request, frozen=True):

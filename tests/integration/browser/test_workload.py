@@ -47,3 +47,18 @@ def test_workload_runs_to_completion_and_can_be_cleared(
     with demo.zookeeper() as client:
         client.sync("/")
         assert [client.get_children(path) for path in ("/lab/tasks", "/lab/assign", "/lab/status")] == [[], [], []]
+
+
+@pytest.mark.thorough
+def test_workers_drop_the_tasks_of_a_cleared_workload(operator: Page) -> None:
+    operator.open("/lab?tab=workload")
+    operator.fill({"Tasks": "100"})
+    operator.tab.get_by_label("Time per task").fill("10000")
+    operator.button("Start", exact=True).click()
+    expect(operator.find(".workload-status")).to_contain_text(re.compile(r"^[1-9] of 100 done"))
+    operator.button("Clear").dblclick()
+    operator.button(re.compile(r"^Clear \d+ unfinished")).click()
+    expect(operator.find(".workload-state")).to_have_count(0)
+    operator.tab.get_by_label("Time per task").fill("1")
+    operator.button("Start", exact=True).click()
+    expect(operator.find(".workload-status")).to_have_text("100 of 100 done, complete")

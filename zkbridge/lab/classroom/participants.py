@@ -58,6 +58,7 @@ from zkbridge.protocol.classroom import (
     ParticipantRequest,
     QuestionOpened,
     ShowPage,
+    SkipQuestion,
 )
 from zkbridge.protocol.editing import OPEN_ACL, READ_ONLY_ACL, AclEntry
 from zkbridge.protocol.znodes import get_sequence_number
@@ -529,6 +530,9 @@ class ClassroomElection:
     async def end(self) -> None:
         """Close the class and every participant's session. Nobody can rejoin until the class is reopened."""
         self.is_open = False
+        self.poll = Poll()
+        self.shown_url = ""
+        self.notify_subscribers()
         candidates = list(self._by_login.values())
         await asyncio.gather(*(participant.leave("dismissed") for participant in candidates))
         for candidate in candidates:
@@ -841,8 +845,8 @@ class RequestHandler:
         self._election.notify_subscribers()
         return Message()
 
-    async def _skip(self, request: Request) -> Message:
-        self._election.poll.skip()
+    async def _skip(self, request: SkipQuestion) -> Message:
+        self._election.poll.skip(request)
         self._election.notify_subscribers()
         return Message()
 

@@ -10,7 +10,7 @@ from string import ascii_lowercase
 import msgspec
 
 from zkbridge.protocol.base import CommandError
-from zkbridge.protocol.classroom import AnswerQuestion, AskQuestion, CloseVoting, Question
+from zkbridge.protocol.classroom import AnswerQuestion, AskQuestion, CloseVoting, Question, SkipQuestion
 
 # The maximum length of a question's text. The same limit applies separately to the explanation of the answer.
 MAX_TEXT_LENGTH = 400
@@ -31,6 +31,8 @@ class Poll(msgspec.Struct):
     question: Question | None = None
     # Maps each voter's login to the letter of the chosen option.
     answers: dict[str, str] = {}
+    # The lecturer's unmarked question, while a scenario asks its own. The scenario may be its experiment.
+    interrupted: Poll | None = None
 
     def value(self, logins: Collection[str]) -> Question | None:
         """Return the public view of the question. ``logins`` lists the users in the classroom's leader election."""
@@ -49,6 +51,10 @@ class Poll(msgspec.Struct):
             raise CommandError(
                 "bad-request", f"A question needs 2 to 6 options of 1 to {MAX_OPTION_LENGTH} characters each."
             )
+        if request.source == "lecturer":
+            self.interrupted = None
+        elif self.question is not None and self.question.source == "lecturer" and not self.question.correct:
+            self.interrupted = Poll(self.question, self.answers)
         letters = dict(zip(ascii_lowercase, options, strict=False))
         self.question = Question(
             uuid.uuid4().hex[:12], text, letters, open=True, source=request.source, introduction=request.introduction
@@ -73,6 +79,8 @@ class Poll(msgspec.Struct):
         return self.question.id, self.answers[login]
 
     def close(self, request: CloseVoting) -> None:
+        if not self._may_change(request.source):
+            return
         if self.question is None:
             raise CommandError("invalid-state", "There is no question.")
         if request.correct and request.correct not in self.question.options:
@@ -82,6 +90,12 @@ class Poll(msgspec.Struct):
             explanation = request.explanation.strip()[:MAX_TEXT_LENGTH]
             self.question = msgspec.structs.replace(self.question, correct=request.correct, explanation=explanation)
 
-    def skip(self) -> None:
-        self.question = None
-        self.answers = {}
+    def skip(self, request: SkipQuestion) -> None:
+        """Remove the question, and return to the one that it has interrupted."""
+        if self._may_change(request.source):
+            previous = self.interrupted or Poll()
+            self.question, self.answers, self.interrupted = previous.question, previous.answers, None
+
+    def _may_change(self, source: str) -> bool:
+        """A scenario changes only its own question. The lecturer may have asked another since."""
+        return source == "lecturer" or (self.question is not None and self.question.source == source)

@@ -28,9 +28,7 @@ class Audience:
         if question is None:
             return step
         if question.correct is None:
-            self._send(
-                "question", introduction=step.text, text=question.text, options=question.options, source="scenario"
-            )
+            self._send("question", introduction=step.text, text=question.text, options=question.options)
             return step
         self._send("question.close", correct=ascii_lowercase[question.correct], explanation=question.explanation)
         poll = self._read_poll()
@@ -59,10 +57,7 @@ class Audience:
         async def call() -> None:
             if previous is not None:
                 await previous
-            poll = self._driver.topic(Classroom, "classroom").question
-            # The lecturer may have put a question of their own in between.
-            if action == "question" or poll is None or poll.source == "scenario":
-                await self._driver.try_call(f"classroom.{action}", **params)
+            await self._driver.try_call(f"classroom.{action}", source="scenario", **params)
 
         self._last_call = asyncio.create_task(call())
         return self._last_call

@@ -139,6 +139,16 @@ async def wait_for_messages(
     raise ScenarioError(f"Timed out after {EXPIRY_TIMEOUT_SECONDS:g} s waiting until {description}.")
 
 
+async def wait_until_stepped_down(driver: LabDriver, leader: str, since: Ms) -> None:
+    """Wait until a picture would show that ``leader`` is looking. It drops its clients before its first vote."""
+
+    def is_shown(diagram: MessageDiagram) -> bool:
+        roles = [change.role for lane in diagram.lanes if lane.id == leader for change in lane.roles]
+        return "looking" in roles or bool(diagram.notice)  # With a notice, the picture has no messages to wait for.
+
+    await wait_for_messages(driver, f"server {leader} steps down", since, ("elected",), is_shown)
+
+
 async def read_all_servers(driver: LabDriver) -> str:
     """Return the distinct values of `SCENARIO_ROOT` on the servers, such as 'new and old'."""
     values = set()

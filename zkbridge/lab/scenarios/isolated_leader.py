@@ -11,6 +11,7 @@ from zkbridge.lab.scenarios.clients import (
     open_two_clients,
     read_all_servers,
     wait_for_messages,
+    wait_until_stepped_down,
 )
 from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS
 from zkbridge.lab.scenarios.restore import SCENARIO_ROOT
@@ -37,6 +38,7 @@ async def play(script: Script) -> None:
         await driver.call("link.cut", **link)
         write = await a.set("new")
         duration = format_duration(driver.now - cut_at)
+        await wait_until_stepped_down(driver, old_leader, cut_at)
         isolated = await draw_messages(driver, cut_at, a, b, shows=WRITE)
         script.show(
             f"Server {old_leader} logs the write, but its proposals reach nobody, and after {duration} it steps "

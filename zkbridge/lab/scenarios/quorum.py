@@ -5,7 +5,16 @@ from __future__ import annotations
 from typing import Literal
 
 from zkbridge.lab.messages.diagram import HANDSHAKE, find_repeated_election
-from zkbridge.lab.scenarios.clients import LOST, LOST_DEFINITION, OK, WRITE, Client, draw_messages, open_client
+from zkbridge.lab.scenarios.clients import (
+    LOST,
+    LOST_DEFINITION,
+    OK,
+    WRITE,
+    Client,
+    draw_messages,
+    open_client,
+    wait_until_stepped_down,
+)
 from zkbridge.lab.scenarios.driver import LabDriver
 from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS
 from zkbridge.lab.scenarios.restore import SCENARIO_ROOT
@@ -124,6 +133,8 @@ async def _kill_and_write(
             EXPIRY_TIMEOUT_SECONDS,
         )
     response = await client.set(value)
+    if response != OK:
+        await wait_until_stepped_down(driver, client.server, since)
     shows = set(WRITE) - {hides}
     picture = await draw_messages(driver, since, client, shows=shows)
     outcome = (

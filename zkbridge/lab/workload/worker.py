@@ -249,7 +249,7 @@ def _batches(tasks: Sequence[str]) -> Iterable[Sequence[str]]:
 # How many tasks are read with pipelined requests.
 PREFETCH_COUNT = 32
 
-# During a task, a worker checks this often whether it has lost its role.
+# During a task, a worker checks this often whether it has lost its role or the task.
 ROLE_CHECK_INTERVAL_SECONDS = 0.1
 
 
@@ -319,8 +319,7 @@ class Worker:
                 task = decode_json(request.get(timeout=RESPONSE_TIMEOUT_SECONDS)[0], Task)
             except NoNodeError:
                 continue
-            self._simulate_work(task.work / 1000)
-            if not self._is_current():
+            if not self._simulate_work(name, task.work / 1000):
                 return
             self._finished.append(name)
             # If a transaction is in flight, the result waits and is sent in a batch with the next transaction.
@@ -328,11 +327,18 @@ class Worker:
                 self._finish_transaction()
                 self._send()
 
-    def _simulate_work(self, seconds: float) -> None:
-        """Sleep for the task's duration, or until the node loses this role."""
+    def _simulate_work(self, task: str, seconds: float) -> bool:
+        """Sleep for the task's duration. Return False as soon as the node loses this role, or the task is deleted."""
         deadline = time.monotonic() + seconds
+        # The worker does not wait for this request, so that it keeps working while it is disconnected.
+        stat: IAsyncResult | None = None
         while self._is_current() and (remaining := deadline - time.monotonic()) > 0:
+            if stat is not None and stat.successful() and stat.value is None:
+                return False
+            if remaining > ROLE_CHECK_INTERVAL_SECONDS and (stat is None or stat.ready()):
+                stat = self._client.exists_async(join(self._assign_path, task))
             time.sleep(min(remaining, ROLE_CHECK_INTERVAL_SECONDS))
+        return self._is_current()
 
     def build_completion(self, task: str) -> list[Operation]:
         """Return the operations that atomically replace the assignment of ``task`` with its result."""

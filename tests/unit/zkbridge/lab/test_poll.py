@@ -10,7 +10,7 @@ import pytest
 from zkbridge.lab.classroom import participants
 from zkbridge.lab.classroom.poll import Poll
 from zkbridge.protocol.base import CommandError
-from zkbridge.protocol.classroom import AnswerQuestion, AskQuestion, CloseVoting, Question
+from zkbridge.protocol.classroom import AnswerQuestion, AskQuestion, CloseVoting, Question, SkipQuestion
 
 
 def get_question(poll: Poll) -> Question:
@@ -46,7 +46,7 @@ def test_votes_can_be_changed_until_voting_closes_and_the_answer_is_revealed_sep
     assert not get_question(poll).correct
     with pytest.raises(CommandError, match="closed"):
         poll.answer(AnswerQuestion(question_id, "a", "ben"))
-    poll.skip()
+    poll.skip(SkipQuestion())
     assert poll.value([]) is None
 
 
@@ -100,7 +100,10 @@ async def test_closed_class_accepts_votes_only_from_admitted_participants(monkey
     assert not can_vote("visitor")
     assert not can_vote("newcomer")
 
+    election.shown_url = "/lab"
     await election.end()
+    assert (election.value().question, election.value().follow_url) == (None, "")
+    question_id = election.poll.ask(AskQuestion("Is the class over?", ["yes", "no"]))
     assert not can_vote("ann")
 
     election.is_open = True
@@ -109,3 +112,16 @@ async def test_closed_class_accepts_votes_only_from_admitted_participants(monkey
     assert can_vote("ann")
     assert not can_vote("ben")
     await election.close()
+
+
+def test_scenario_only_interrupts_an_unmarked_question() -> None:
+    poll = Poll()
+    question_id = poll.ask(AskQuestion("Who leads next?", ["First", "Second"]))
+    poll.answer(AnswerQuestion(question_id, "b", "ann"))
+    for _ in range(2):
+        poll.ask(AskQuestion("Is it gone?", ["yes", "no"], source="scenario"))
+    for _ in range(2):  # The second round finds the lecturer's question, and must leave it alone.
+        poll.close(CloseVoting("a", source="scenario"))
+        poll.skip(SkipQuestion(source="scenario"))
+    question = get_question(poll)
+    assert (question.id, question.answers, question.correct) == (question_id, {"b": 1}, "")

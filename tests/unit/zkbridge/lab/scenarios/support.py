@@ -20,7 +20,7 @@ from zkbridge.lab.scenarios.script import Question, Scenario, Script
 from zkbridge.lab.variants import HERD
 from zkbridge.lab.workload.model import WorkloadSpec, encode_json
 from zkbridge.protocol.base import ErrorInfo, Message, Ms
-from zkbridge.protocol.classroom import AskQuestion, Classroom, CloseVoting
+from zkbridge.protocol.classroom import AskQuestion, Classroom, CloseVoting, SkipQuestion
 from zkbridge.protocol.ensemble import Ensemble, Quorum, Server
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.groups import Diagram, Node
@@ -117,7 +117,7 @@ class FakeLab:
             elif call.method == "classroom.question.close":
                 self.poll.close(CloseVoting(**call.params))
             else:
-                self.poll.skip()
+                self.poll.skip(SkipQuestion(**call.params))
             return Result(call.id, value={})
         if call.method == "znode.read":
             data = base64.b64encode(encode_json(self.workload_spec)).decode()
