@@ -98,6 +98,8 @@ function pauseLosesQuorum(request: ActionRequest<ActionMethod>, view: ViewState)
 
 /** Names an action in notifications: "Kill ceres", "Stop server 2", "Slow server 1 and the other servers". */
 export function describeAction(method: string, id: string): string {
+  // All scenarios share one label, so that starting one dismisses the failure of another.
+  if (method === "scenario.run") return "Start the scenario";
   const label = findAction(method)?.label ?? method;
   if (!id || [ADD_NODE, ADD_SERVER, HEAL_ALL].some((action) => action.method === method)) return label;
   // The ID of a link has the form "FROM>TO". The `lab` module is null unless the page shows the demo lab.

@@ -307,7 +307,8 @@ export class App {
       dispatch: (command) => this.dispatch(command),
       onChange,
     });
-    this.setFollowing(this.followOnLoad);
+    const [load] = performance.getEntriesByType("navigation") as PerformanceNavigationTiming[];
+    this.setFollowing(this.followOnLoad || (load?.type === "reload" && this.labController.following.isFollowing));
     this.labController.shareRoute(this.route);
     this.labController.start();
     onChange();

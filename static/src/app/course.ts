@@ -153,7 +153,7 @@ function buildView(store: TopicStore, dispatch: ViewState["dispatch"]): ViewStat
     timeline: null,
     lab: null,
     classroom: null,
-    participation: { phone: "", question: "", answer: "", address: "" },
+    participation: { phone: "", getAnswer: () => "", address: "" },
     following: { isLeading: false, isFollowing: false, url: "" },
     playback: null,
     recording: null,

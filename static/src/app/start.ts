@@ -10,6 +10,7 @@ import { listenForShortcuts } from "./keyboard";
 import { Router } from "./router";
 import { Shell } from "./shell";
 import { oncePerFrame } from "../ui/topic_controller";
+import { ignoreRepeatedClicks } from "../ui/double_click";
 import { ThemeSwitcher } from "../ui/theme";
 import { createServices, provideServices } from "./services";
 import type { ViewState } from "../live/view";
@@ -84,6 +85,7 @@ export function start(root: HTMLElement, source: DataSource): void {
   const publishView = provideServices(root, services);
   const shell = new Shell(app.timeTravel.timeBar);
 
+  ignoreRepeatedClicks();
   listenForShortcuts(() => app.view());
   window.addEventListener("resize", scheduleRender);
   app.start();

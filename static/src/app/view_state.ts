@@ -40,7 +40,7 @@ interface ViewOptions {
 
 const NO_PERMISSIONS: ReadonlySet<string> = new Set();
 /** The classroom state of a user who is not in a class. */
-const NOT_PARTICIPATING = { phone: "", question: "", answer: "", address: "" };
+const NOT_PARTICIPATING = { phone: "", getAnswer: () => "", address: "" };
 
 /** Collects everything that components need for rendering into one object, the view state. */
 export function buildViewState(app: AppState, { services, recording, role, label = "" }: ViewOptions): ViewState {

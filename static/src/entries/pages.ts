@@ -4,6 +4,7 @@ import { csrfToken } from "../api/csrf";
 import { switchTimeZone, timeZone, type TimeZone } from "../format/time_zone";
 import { enhanceConnectForm } from "../ui/connect_form";
 import { closeOnEscape, closeOnFocusOut } from "../ui/details_menu";
+import { ignoreRepeatedClicks, ignoreRepeatedSubmissions } from "../ui/double_click";
 import { ThemeSwitcher } from "../ui/theme";
 import { Tooltip } from "../ui/tooltip";
 import "../ui/styles/pages.css";
@@ -11,6 +12,8 @@ import "../ui/styles/audit.css";
 
 new ThemeSwitcher(document.documentElement).start();
 document.body.append(new Tooltip());
+ignoreRepeatedClicks();
+ignoreRepeatedSubmissions();
 
 // Fill in the CSRF token just before a form is submitted.
 document.addEventListener("submit", ({ target }) => {

@@ -2,6 +2,7 @@
 import { saveCsrfToken } from "../api/csrf";
 import { clusterUrl } from "../api/urls";
 import { PhoneApp } from "../features/classroom/phone_app";
+import { ignoreRepeatedClicks } from "../ui/double_click";
 
 const root = document.querySelector<HTMLElement>("#app");
 const csrfToken = root?.dataset["csrfToken"];
@@ -11,6 +12,7 @@ if (csrfToken) {
   // secret that anyone could use, so remove it from the address bar.
   history.replaceState(null, "", clusterUrl("/phone"));
 }
+ignoreRepeatedClicks();
 // An old phone keeps the page's placeholder. Requests need `AbortSignal.timeout` (iOS 16.0), and the modules above need
 // lookbehinds in regular expressions (iOS 16.4). Pass no `signal` to a request: `AbortSignal.any` needs iOS 17.4.
-if ("timeout" in AbortSignal) root?.replaceChildren(new PhoneApp());
+if ("timeout" in AbortSignal) root?.replaceChildren(new PhoneApp({ isNewUser: Boolean(csrfToken) }));

@@ -20,7 +20,7 @@ export type SocketState =
   | { kind: "connecting"; since: number; isReconnect: boolean; reason: string }
   | { kind: "open"; since: number }
   | { kind: "waiting"; since: number; retryAt: number; reason: string }
-  | { kind: "refused"; since: number; reason: string };
+  | { kind: "refused"; since: number; reason: string; isForbidden?: boolean };
 
 const BRIDGE_MESSAGES = {
   down: "The bridge process, which monitors ZooKeeper, is unreachable.",
@@ -56,6 +56,8 @@ function checkSocket({ socket, offset }: ConnectionInputs): ConnectionStatus | n
   const since = socket.since + offset;
   if (socket.kind === "connecting" && !socket.isReconnect)
     return { state: "CONNECTING", since, reason: "Connecting to Zooscope.", stale: true };
+  if (socket.kind === "refused" && socket.isForbidden)
+    return { state: "OFFLINE", since, retryAt: null, reason: socket.reason, stale: true, isForbidden: true };
   const retryAt = socket.kind === "waiting" ? socket.retryAt + offset : null;
   return { state: "OFFLINE", since, retryAt, reason: socket.reason, stale: true };
 }

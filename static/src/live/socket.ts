@@ -21,7 +21,7 @@ const IDLE_TIMEOUT_MS = 4 * HEARTBEAT_TIMEOUT_MS;
 
 /** After these close codes, reconnecting would most likely fail in the same way, so the socket normally gives up. */
 const CLOSE_UNAUTHENTICATED = 4401;
-const CLOSE_BAD_ORIGIN = 4403;
+const CLOSE_FORBIDDEN = 4403;
 
 /** The close code when the web server restarts. Clients then spread their reconnects over `RESTART_JITTER_MS`. */
 const CLOSE_SERVICE_RESTART = 1012;
@@ -178,9 +178,9 @@ export class LiveSocket {
     // An outage starts at the last frame received. Failed reconnects do not move its start, even if they opened a socket.
     if (this.failedAttempts === 0) this.outageStart = wasOpen ? this.lastFrameAt : this.state.since;
     this.discardSocket();
-    const isPermanent = code === CLOSE_BAD_ORIGIN || (code === CLOSE_UNAUTHENTICATED && !this.wasAuthenticated);
+    const isPermanent = code === CLOSE_FORBIDDEN || (code === CLOSE_UNAUTHENTICATED && !this.wasAuthenticated);
     if (isPermanent) {
-      this.setState({ kind: "refused", since: this.outageStart, reason });
+      this.setState({ kind: "refused", since: this.outageStart, reason, isForbidden: code === CLOSE_FORBIDDEN });
     } else {
       const delay = this.nextReconnectDelayMs(code);
       // A rejected page gets one retry. Clearing the flag makes a second rejection in a row permanent.

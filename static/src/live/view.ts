@@ -125,7 +125,7 @@ type ConnectionState =
   /** The bridge is connected, and reads znodes only while someone looks at them. */
   | { state: "ON DEMAND" }
   /** The browser has no WebSocket connection. `retryAt` is the time of the next attempt, if one is scheduled. */
-  | { state: "OFFLINE"; retryAt: number | null }
+  | { state: "OFFLINE"; retryAt: number | null; isForbidden?: true }
   /** With `hasWarning`, the data is live, but `reason` describes a problem. */
   | { state: "LIVE"; hasWarning?: true }
   /** The data comes from a server's snapshot and log files instead of a running cluster. */
@@ -155,10 +155,8 @@ export interface ClusterSummary {
 export interface Participation {
   /** The nickname of the user's phone, or "". */
   phone: string;
-  /** The ID of the question that the user answered last. */
-  question: string;
-  /** The letter of the option that the user chose for that question. */
-  answer: string;
+  /** Returns the letter of the option that the user chose for a question, or "". */
+  getAnswer(questionId: string): string;
   /** The URL with which students join. Only the lecturer receives it. */
   address: string;
 }

@@ -29,6 +29,8 @@ interface SeekTarget {
   afterEvent: boolean;
 }
 
+const MAX_STARTUP_MS = 10_000;
+
 export interface PlayerOptions {
   store: TopicStore;
   recording: Recording;
@@ -171,7 +173,12 @@ export class Player {
   }
 
   private showSeekTarget(segment: Segment, { at, afterEvent }: SeekTarget): void {
-    this.show(segment, afterEvent ? segment.getEventDisplayTime(at) : at, { isJump: true });
+    const requestedAt = afterEvent ? segment.getEventDisplayTime(at) : at;
+    // The tree's history starts a moment after the first frame. Round up, because the time field has whole seconds.
+    const treeStart = this.options.store.latest("status")?.history?.complete_since ?? 0;
+    const isDuringStartup = requestedAt < treeStart && treeStart - segment.data.begin < MAX_STARTUP_MS;
+    const skipsStartup = isDuringStartup && !afterEvent && !this.options.isRecordingFile;
+    this.show(segment, skipsStartup ? Math.ceil(treeStart / 1_000) * 1_000 : requestedAt, { isJump: true });
     this.eventAt = afterEvent ? at : null;
   }
 

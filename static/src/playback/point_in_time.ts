@@ -19,11 +19,14 @@ export function formatExactTime(at: number, now: number): string {
   return `${day} ${formatTimeOfDay(at)}`;
 }
 
+/** `playback` is set during time travel. It includes the live status, unless the page is a saved recording. */
+export function showsRecordingFile({ playback }: ViewState): boolean {
+  return playback !== null && playback.liveStatus === null;
+}
+
 /** Like `formatExactTime`, but omits the day when playing a recording file, where "yesterday" has no meaning. */
-export function formatDisplayedTime(at: number, { playback, serverNow }: ViewState): string {
-  // `playback` is set during time travel. It includes the live status, unless the page is a saved recording.
-  const isRecordingFile = playback !== null && playback.liveStatus === null;
-  return isRecordingFile ? formatTimeOfDay(at) : formatExactTime(at, serverNow);
+export function formatDisplayedTime(at: number, view: ViewState): string {
+  return showsRecordingFile(view) ? formatTimeOfDay(at) : formatExactTime(at, view.serverNow);
 }
 
 /** Formats when a recorded change was made: "03:12:09", or "between 03:12:09 and 03:14:02" if only a range is known. */

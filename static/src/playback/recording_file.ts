@@ -1,9 +1,9 @@
 // Reads the data of a recording file, which is a standalone HTML page that replays a period of a cluster's history.
 import type { RecordingOverview, RecordingSegment } from "../api/endpoints";
-import { nameContains } from "../format/names";
-import { isUnder } from "../format/paths";
+import { decodeUrlPath, nameContains } from "../format/names";
+import { isUnder, joinPath, ROOT } from "../format/paths";
 import { sequenceNumber } from "../format/sequential_names";
-import type { Children, ChildRow, Scenario, Step } from "../live/protocol";
+import type { Children, ChildRow, Scenario, SearchHit, Step } from "../live/protocol";
 import { CHILD_ROWS, type ChildOrder, encode, znodeTopic } from "../live/topics";
 import type { PastChange } from "./recording";
 import { Segment } from "./segment";
@@ -86,6 +86,7 @@ export class RecordingFile {
     if (pathname === "/api/recording/overview")
       return Response.json(this.getOverview(Number(query["from"]), Number(query["to"]), Number(query["buckets"])));
     if (pathname === "/api/recording/topic") return this.getTopic(query["topic"] ?? "", Number(query["at"]));
+    if (pathname === "/api/search") return this.searchPaths(query["q"] ?? "", query["mode"], Number(query["at"]));
     if (pathname === "/api/history") return Response.json(filterChanges(this.header.changes, query));
     return notFound("Not available in a recording file.", "Use the live dashboard instead.");
   };
@@ -117,6 +118,27 @@ export class RecordingFile {
       change_counts: counts,
       markers: overview.markers.filter(({ at }) => from <= at && at <= to),
     };
+  }
+
+  /** Finds the paths that contain all words of `text` at a time. Case is ignored unless a word has a capital. */
+  private searchPaths(text: string, mode: string | undefined, at: number): Response {
+    if (mode !== "substring") return notFound("A recording file can only be searched for text.");
+    const words = text.split(/\s+/).filter(Boolean);
+    const indexIn = (path: string, word: string) =>
+      (word === word.toLowerCase() ? path.toLowerCase() : path).indexOf(word);
+    const hits: SearchHit[] = [];
+    const parents = [ROOT];
+    for (const parent of parents) {
+      const children = this.tree.value(`children?path=${encode(parent)}`, at) as AllChildren | null;
+      for (const { name, kind = "persistent" } of Object.values(children?.rows ?? {})) {
+        const path = joinPath(parent, name);
+        parents.push(path);
+        if (!words.every((word) => indexIn(`${path} ${decodeUrlPath(path)}`, word) >= 0)) continue;
+        const start = indexIn(path, words[0] ?? "");
+        hits.push({ path, kind, start: Math.max(0, start), end: start < 0 ? 0 : start + (words[0]?.length ?? 0) });
+      }
+    }
+    return Response.json({ hits });
   }
 
   /** Returns a topic's value at a time. `topic` is a name and its parameters, such as "children?path=/a". */

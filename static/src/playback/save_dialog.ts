@@ -77,7 +77,11 @@ export class SaveDialog extends Dialog {
 
   private get range(): TimeWindow | null {
     const from = this.parseTime(this.from);
-    const to = this.parseTime(this.to);
+    // A bare time later today would mean yesterday. An end in the future means the present.
+    const end = this.parseTime(this.to);
+    const endToday = this.parseTime(`today ${this.to}`) ?? end;
+    const typedTo = from !== null && end !== null && end <= from ? endToday : end;
+    const to = typedTo && Math.min(typedTo, this.services.clock.read().serverNow);
     // The fields have a precision of one second, so add 999 ms to include the whole last second.
     return from !== null && to !== null && from < to ? { from, to: to + 999 } : null;
   }

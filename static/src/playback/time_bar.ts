@@ -158,7 +158,14 @@ export class TimeBar extends AppComponent {
 }
 
 function iconButton(iconId: string, label: string, tooltip: string, onClick: () => void): TemplateResult {
-  return html`<button type="button" class="btn-quiet" aria-label=${label} data-tooltip=${tooltip} @click=${onClick}>
+  return html`<button
+    type="button"
+    class="btn-quiet"
+    data-repeatable
+    aria-label=${label}
+    data-tooltip=${tooltip}
+    @click=${onClick}
+  >
     ${icon(iconId)}
   </button>`;
 }

@@ -21,7 +21,6 @@ import "./dialog.css";
 export class DialogHost extends AppComponent {
   @query("dialog") private regularElement!: HTMLDialogElement;
   /** The dialog that each open element shows. This lags behind `services.dialogs` until `showTopmost` has run. */
-  private clickedDialog: DialogContent | null | undefined;
   private readonly dialogsByElement = new Map<HTMLDialogElement, DialogContent>();
 
   constructor() {
@@ -63,7 +62,7 @@ export class DialogHost extends AppComponent {
       @keydown=${this.handleKeyDown}
       @cancel=${this.handleCancel}
       @close=${this.handleClose}
-      @click=${{ handleEvent: this.handleClick, capture: true }}
+      @click=${this.handleClick}
       @input=${dismissClosePrompt}
       @change=${dismissClosePrompt}
     >
@@ -149,16 +148,7 @@ export class DialogHost extends AppComponent {
   }
 
   /** A click on the backdrop closes a regular dialog that has no fields. It never closes an overlay. */
-  private readonly handleClick = (event: MouseEvent): void => {
-    const { target } = event;
-    const { topmost } = this.services.dialogs;
-    // If the first click of a double click has replaced the dialog, the second one was not aimed at the new one.
-    if (event.detail > 1 && topmost !== this.clickedDialog) {
-      event.preventDefault();
-      event.stopPropagation();
-      return;
-    }
-    this.clickedDialog = topmost;
+  private readonly handleClick = ({ target }: MouseEvent): void => {
     const element = this.regularElement;
     // The backdrop is a pseudo-element, so a click on it targets the `<dialog>` itself.
     if (target === element && !element.querySelector("input, textarea, select")) this.services.dialogs.close();

@@ -2,9 +2,13 @@
 export class Preference {
   private current: string | null = null;
 
-  constructor(private readonly storageKey: string) {
+  /** With "sessionStorage", only this tab remembers it. */
+  constructor(
+    private readonly storageKey: string,
+    private readonly storage: "localStorage" | "sessionStorage" = "localStorage",
+  ) {
     try {
-      this.current = localStorage.getItem(storageKey);
+      this.current = window[storage].getItem(storageKey);
     } catch {
       // Storage is blocked.
     }
@@ -18,7 +22,7 @@ export class Preference {
   save(value: string): void {
     this.current = value;
     try {
-      localStorage.setItem(this.storageKey, value);
+      window[this.storage].setItem(this.storageKey, value);
     } catch {
       // Storage is blocked or full.
     }

@@ -1,5 +1,5 @@
 import { html, nothing } from "lit";
-import { clusterUrl } from "../api/urls";
+import { basePath, clusterUrl } from "../api/urls";
 import type { ViewState } from "../live/view";
 
 /**
@@ -8,6 +8,7 @@ import type { ViewState } from "../live/view";
  */
 export function renderSignInAgain({ connection, status }: ViewState): unknown {
   if (connection.state !== "OFFLINE" || status?.lab) return nothing;
+  if (connection.isForbidden) return html`<a class="link" href="${basePath()}/">Open the start page</a>.`;
   return html`If your sign-in has expired,
     <a class="link" href=${clusterUrl("/")} target="_blank">sign in again in a new tab</a>. This tab then continues,
     with any unsaved edits.`;

@@ -27,6 +27,7 @@ def test_saved_recording_plays_offline(operator: Page, chromium: Browser, tmp_pa
     saved_time = operator.find(".time-field input").input_value()
     # Limit the time range, because earlier tests have made thousands of changes.
     operator.tab.get_by_label("From", exact=True).fill(time_before_kill)
+    operator.tab.get_by_label("To", exact=True).fill(time.strftime("%H:%M:%S", time.localtime(time.time() + 600)))
     with operator.tab.expect_download() as download_info:
         operator.find("dialog[open]").get_by_role("button", name="Save").click()
     download_info.value.save_as(tmp_path / "lesson.html")
@@ -47,6 +48,9 @@ def test_saved_recording_plays_offline(operator: Page, chromium: Browser, tmp_pa
             offline_page.tab.get_by_role("link", name="Znodes").first.click()
             expect(offline_page.tab.get_by_role("treeitem", name="zookeeper")).to_be_visible()
             offline_page.tab.go_back()
+        search_box = offline_page.tab.get_by_role("combobox", name="Search znodes")
+        search_box.fill("zookeeper quota")
+        expect(offline_page.find(".search-hit .hit-path")).to_have_text(["/zookeeper/quota"])
         time_field.fill(time_before_kill)
         time_field.press("Enter")
         offline_page.wait_until("the old leader is shown", lambda: offline_page.leader() == leader)

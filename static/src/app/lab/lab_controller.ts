@@ -1,9 +1,11 @@
 import type { ActionBody, ClassroomAction, ClassroomBody } from "../../api/client";
 import { reportOutcome } from "../../api/outcomes";
 import { ClassParticipation, LecturerSync, QuestionDialog } from "../../features/classroom";
-import type { Classroom, ScenarioRun } from "../../live/protocol";
+import { CLIENT_TEST } from "../../features/lab";
+import type { Classroom, ScenarioRun, Scenarios } from "../../live/protocol";
 import type { Command } from "../../live/view";
 import type { TimeTravel } from "../../playback/time_travel";
+import { Preference } from "../../ui/preference";
 import type { Services } from "../../ui/services";
 import { ConfirmDialog } from "../confirm_dialog";
 import { formatRoute, parseRoute, type Route } from "../router";
@@ -62,6 +64,7 @@ export class LabController {
     this.following = new LecturerSync({
       publish: (url) => void this.runClassroomAction("show", { url }),
       navigate: (url) => options.applyRoute(parseRoute(new URL(url, location.origin))),
+      savedRole: new Preference("zooscope.class-role", "sessionStorage"),
     });
   }
 
@@ -117,11 +120,12 @@ export class LabController {
     return { ...route, ...this.sharedPlayback.routeFields };
   }
 
-  /** Loads the user's own state in the class when a class begins. */
+  /** Loads the user's own state in the class when a class begins, or when an interrupted question returns. */
   private loadParticipationOnClassStart(classroom: Classroom | null): void {
     // `admission` is "open" or "closed" during a class, and empty otherwise.
     const hasClass = Boolean(classroom?.admission);
-    if (hasClass && !this.hasClass) void this.participation.load(this.options.isLecturer());
+    const mayLackVote = this.participation.ballot.mayLackVote(classroom?.question);
+    if (hasClass && (!this.hasClass || mayLackVote)) void this.participation.load(this.options.isLecturer());
     this.hasClass = hasClass;
     this.options.onChange();
   }
@@ -136,11 +140,25 @@ export class LabController {
     const unsubscribe = services.store.live.subscribe("scenario", (scenarios) => {
       if (!scenarios?.past?.some((finished) => finished.run === run.run)) return;
       unsubscribe();
-      dispatch({ type: "run-action", method: "scenario.run", id: name });
+      this.startFirstPossible(scenarios, name);
     });
     dispatch({ type: "run-action", method: "scenario.reset", id: run.name });
     dispatch({ type: "navigate", page: "lab" });
     services.query.setParam("tab", null);
+  }
+
+  /**
+   * Starts a scenario, or else the next one that fits this lab's number of servers. That number is known only after the
+   * reset, because a scenario can add a server.
+   */
+  private startFirstPossible({ order, available }: Scenarios, name: string): void {
+    const { services, dispatch } = this.options;
+    const id = order
+      .slice(order.indexOf(name))
+      .find((each) => each !== CLIENT_TEST && !available[each]?.required_servers);
+    const { title = name, blocked_reason: reason = "" } = available[name] ?? {};
+    if (id !== name) services.toasts.add("note", `Skipped “${title}”.`, reason);
+    if (id) dispatch({ type: "run-action", method: "scenario.run", id });
   }
 
   private async runWorkloadAction(
@@ -162,7 +180,8 @@ export class LabController {
   }
 
   private async answerQuestion(question: string, option: string): Promise<void> {
-    const { ok, error } = await this.participation.submitAnswer(question, option);
-    if (!ok && error) this.options.services.toasts.add("problem", error.message, error.hint ?? "");
+    const outcome = await this.participation.ballot.submit(question, option);
+    if (outcome.error?.code === "unknown") void this.participation.load(this.options.isLecturer());
+    reportOutcome(this.options.services.toasts, "Vote", outcome);
   }
 }

@@ -13,7 +13,12 @@ export function renderPagination(
   const end = Math.min(offset + rowsPerPage, rowCount);
   // The buttons use `aria-disabled`, because a button that became `disabled` would lose the keyboard focus.
   const renderButton = (label: unknown, target: number, isEnabled: boolean) =>
-    html`<button class="btn-quiet" aria-disabled=${!isEnabled} @click=${() => isEnabled && goToPage(target)}>
+    html`<button
+      data-repeatable
+      class="btn-quiet"
+      aria-disabled=${!isEnabled}
+      @click=${() => isEnabled && goToPage(target)}
+    >
       ${label}
     </button>`;
   return html`<nav class="table-pagination" aria-label="Pagination">

@@ -3,14 +3,19 @@ import { html, nothing, type TemplateResult } from "lit";
 import { clusterUrl } from "../../api/urls";
 import type { Classroom } from "../../live/protocol";
 import type { Command, ViewState } from "../../live/view";
+import type { Preference } from "../../ui/preference";
 import "./following.css";
 
 const PUBLISH_DEBOUNCE_MS = 200;
+
+type Role = "leading" | "resuming" | "following" | "none";
 
 interface LecturerSyncOptions {
   /** Sends the lecturer's URL to the class. An empty URL ends the presentation. */
   publish(url: string): void;
   navigate(url: string): void;
+  /** Remembers this tab's role across a reload. */
+  savedRole?: Pick<Preference, "value" | "save">;
 }
 
 /**
@@ -18,8 +23,8 @@ interface LecturerSyncOptions {
  * browsers that are "following" navigate to it.
  */
 export class LecturerSync {
-  isLeading = false;
-  isFollowing = false;
+  /** "resuming" means that the tab was leading before a reload, and leads again if the presentation is still on. */
+  private role: Role;
   /** The lecturer's URL, or "" if there is no presentation. */
   url = "";
   /** The URL that this browser displays, or "" until the app first calls `setLocalUrl` during startup. */
@@ -27,15 +32,50 @@ export class LecturerSync {
   /** The URL that the class is assumed to have, so that it is not sent twice. */
   private publishedUrl = "";
   private debounceTimer: ReturnType<typeof setTimeout> | undefined;
+  /** Whether this tab has ended the presentation, and the class's state does not show that yet. */
+  private isStopping = false;
 
-  constructor(private readonly options: LecturerSyncOptions) {}
+  constructor(private readonly options: LecturerSyncOptions) {
+    const saved = options.savedRole?.value;
+    this.role = saved === "following" ? saved : "none";
+    if (saved === "leading") this.role = "resuming";
+  }
+
+  get isLeading(): boolean {
+    return this.role === "leading";
+  }
+
+  get isFollowing(): boolean {
+    return this.role === "following";
+  }
+
+  /** Unlike `setFollowing`, this does not navigate. It has no effect on a lecturer who is presenting. */
+  set isFollowing(isFollowing: boolean) {
+    if (this.role === "none" || this.role === "following") this.setRole(isFollowing ? "following" : "none");
+  }
+
+  private setRole(role: Role): void {
+    this.role = role;
+    this.options.savedRole?.save(role);
+  }
 
   /** Handles an update of the classroom's state. Pass the live state, even while the page shows an earlier time. */
   update(classroom: Classroom | null): void {
-    const url = classroom?.follow_url ?? "";
-    if (url === this.url) return;
+    // Without `admission`, the class's state is unknown, for example while its process restarts.
+    if (!classroom?.admission) return;
+    const url = classroom.follow_url ?? "";
+    const hasChanged = url !== this.url;
     this.url = url;
-    if (url && this.isFollowing && !this.isLeading) this.options.navigate(url);
+    if (this.role === "resuming") {
+      this.setRole(url ? "leading" : "none");
+      if (url) this.startPresentation();
+    } else if (hasChanged && !url) {
+      // The class has ended, or another tab has stopped the presentation.
+      if (this.isLeading && !this.isStopping) this.setRole("none");
+      this.isStopping = false;
+    } else if (hasChanged && this.isFollowing) {
+      this.options.navigate(url);
+    }
   }
 
   setLocalUrl(url: string): void {
@@ -47,8 +87,7 @@ export class LecturerSync {
   }
 
   setLeading(isLeading: boolean): void {
-    this.isLeading = isLeading;
-    this.isFollowing = false;
+    this.setRole(isLeading ? "leading" : "none");
     clearTimeout(this.debounceTimer);
     if (isLeading) this.startPresentation();
     else this.endPresentation();
@@ -61,12 +100,13 @@ export class LecturerSync {
 
   private startPresentation(): void {
     // Compare with the class's actual URL, because another lecturer may have published one since this browser did.
-    this.publishedUrl = this.url;
+    this.publishedUrl = this.isStopping ? "" : this.url;
     this.publishIfChanged(this.localUrl);
   }
 
   private endPresentation(): void {
     this.publishedUrl = "";
+    this.isStopping = this.url !== "";
     // Publish even if another browser started the presentation. A browser that is still starting up sends nothing.
     const hasStartedUp = this.localUrl !== "";
     if (hasStartedUp) this.options.publish("");
@@ -94,6 +134,7 @@ export function renderFollowBar(view: ViewState): TemplateResult | typeof nothin
   if (!isLecturerPresenting && !phone) return nothing;
   return html`<p class="follow">
     ${isLecturerPresenting ? renderFollowControls(view) : nothing}
+    ${isLecturerPresenting && view.permissions.has("scenario.run") ? renderButton(view, "End the presentation", { type: "lead-class", on: false }) : nothing}
     ${phone ? html`<a class="btn-small" href=${clusterUrl("/phone")}>Back to ${phone}</a>` : nothing}
   </p>`;
 }

@@ -34,26 +34,30 @@ export class PhoneApp extends Component {
     closed: () => this.services.store.closed(),
     changed: () => this.requestUpdate(),
     frame: (frame) => {
-      if (frame.type === "heartbeat") this.bridge = frame.bridge;
+      if (frame.type === "heartbeat") {
+        this.bridge = frame.bridge;
+        this.session.handleHeartbeat();
+      }
       if (frame.type === "hello" || frame.type === "heartbeat") this.serverClock.addSample(frame.at, Date.now());
       else this.services.store.handleFrame(frame);
     },
   });
-  private readonly session = new PhoneSession({
-    post: (path, body) => {
-      const { api } = this.services;
-      // `request` is typed per endpoint, and only this one takes a body.
-      if (path === "/api/phones/answer") return api.request("POST", path, { body: body! });
-      return api.request("POST", path);
-    },
-    onChange: () => this.requestUpdate(),
-    onWatchFired: () => void navigator.vibrate?.(VIBRATION_PATTERN_MS),
-    schedule: (callback, delayMs) => void setTimeout(callback, delayMs),
-  });
+  private readonly session: PhoneSession;
   private unsubscribe: (() => void) | undefined;
 
-  constructor() {
+  constructor({ isNewUser = false } = {}) {
     super();
+    const { api } = this.services;
+    this.session = new PhoneSession({
+      // `request` is typed per endpoint, and only this one takes a body.
+      post: (path, body) =>
+        path === "/api/phones/answer" ? api.request("POST", path, { body: body! }) : api.request("POST", path),
+      read: () => api.request("GET", "/api/phones"),
+      isNewUser,
+      onChange: () => this.requestUpdate(),
+      onWatchFired: () => void navigator.vibrate?.(VIBRATION_PATTERN_MS),
+      schedule: (callback, delayMs) => void setTimeout(callback, delayMs),
+    });
     // The clock advances the countdown, and reveals a connection whose frames have stopped.
     new ClockController(this);
   }
@@ -94,14 +98,15 @@ export class PhoneApp extends Component {
     const { api, clock, store } = this.services;
     const classroom = store.value("classroom");
     const questionId = classroom?.question?.id;
+    const isIdentityPending = classroom?.admission && !session.name && session.identity !== "known";
     return renderPhonePage({
-      classroom,
+      classroom: isIdentityPending ? null : classroom,
       name: session.name,
       offlineReason: describeConnectionLoss(socket.state, socket.lastFrameAt, Date.now(), this.bridge),
       error: session.error,
       isBusy: session.isBusy,
       wantsSession: session.wantsSession,
-      answer: session.getAnswer(questionId),
+      answer: session.ballot.getAnswer(questionId),
       keepsScreenOn: this.wakeLock !== undefined,
       now: clock.read().serverNow,
       onAction: (action) => void session.run(action),

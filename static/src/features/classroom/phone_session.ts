@@ -1,9 +1,13 @@
 import type { ApiPath, Outcome } from "../../api/client";
 import type { ParticipantIdentity, AnswerQuestion } from "../../api/endpoints";
 import type { Classroom, ErrorInfo, Participant } from "../../live/protocol";
+import { Ballot } from "./ballot";
 
 /** After the classroom restarts, phones rejoin at random times within this window to avoid a thundering herd. */
 const REJOIN_WINDOW_MS = 2_000;
+
+/** An error describes one request, and may stop being true. It is shown this long while the phone is online. */
+const ERROR_DURATION_MS = 6_000;
 
 export type PhoneAction = "join" | "leave" | "crash";
 
@@ -12,6 +16,10 @@ export interface PhoneSessionOptions {
     path: Extract<ApiPath<"POST">, `/api/phones${string}`>,
     body?: AnswerQuestion,
   ): Promise<Outcome<ParticipantIdentity>>;
+  /** Asks which phone and vote the user already has. */
+  read(): Promise<Outcome<ParticipantIdentity>>;
+  /** A user who has only just signed in has neither, which saves a request while hundreds of phones join. */
+  isNewUser: boolean;
   onChange(): void;
   onWatchFired(): void;
   schedule(callback: () => void, delayMs: number): void;
@@ -29,58 +37,55 @@ export class PhoneSession {
   isBusy = false;
   /** Whether the phone should have a ZooKeeper session. It is false after leaving or crashing on purpose. */
   wantsSession = false;
-  /** The IDs of the last quiz question that this phone answered and of the chosen option. */
-  private vote = { question: "", option: "" };
+  readonly ballot: Ballot;
+  /** Whether `name` and `ballot` agree with the server. They may not after a reload, or after a lost response. */
+  identity: "known" | "outdated" | "loading";
+  private classroom: Classroom | null = null;
+  private failedAt = 0;
   /** When this phone's watch last fired. It is kept so that each firing is reported only once. */
   private lastFiredAt: number | undefined;
   /** True from the start of an automatic join until `REJOIN_WINDOW_MS` after its response. */
   private isJoinThrottled = false;
-  /** Answers are sent one at a time, because a changed answer could otherwise overtake the one that it replaces. */
-  private lastAnswerRequest: Promise<unknown> = Promise.resolve();
 
-  constructor(private readonly options: PhoneSessionOptions) {}
+  constructor(private readonly options: PhoneSessionOptions) {
+    this.ballot = new Ballot(
+      (vote) => options.post("/api/phones/answer", vote),
+      () => options.onChange(),
+    );
+    this.identity = options.isNewUser ? "known" : "outdated";
+  }
 
   async run(action: PhoneAction): Promise<void> {
     if (this.isBusy) return;
     this.isBusy = true;
     this.options.onChange();
     const { ok, value, error } = await this.options.post(action === "join" ? "/api/phones" : `/api/phones/${action}`);
-    if (ok) {
-      this.name = value.name ?? "";
-      this.vote = { question: value.question ?? "", option: value.answer ?? "" };
-    }
-    this.error = ok ? null : error;
+    if (ok) this.setIdentity(value);
+    this.setError(error);
     if (action === "join" && ok) this.wantsSession = true;
-    if (action === "leave" || action === "crash") this.wantsSession = false;
+    if (action !== "join" && ok) this.wantsSession = false;
     this.isBusy = false;
     this.options.onChange();
   }
 
-  /** Returns the ID of the option that this phone chose for a question, or "" if it has not answered. */
-  getAnswer(questionId: string | undefined): string {
-    return questionId === this.vote.question ? this.vote.option : "";
+  async submitAnswer(question: string, option: string): Promise<void> {
+    this.setError((await this.ballot.submit(question, option)).error);
+    this.options.onChange();
   }
 
-  /**
-   * Submits an answer and shows it at once. If the request fails, the answer is cleared unless it has changed since.
-   */
-  async submitAnswer(question: string, option: string): Promise<void> {
-    this.vote = { question, option };
-    this.options.onChange();
-    const request = this.lastAnswerRequest.then(() => this.options.post("/api/phones/answer", { question, option }));
-    this.lastAnswerRequest = request;
-    const { ok, error } = await request;
-    this.error = ok ? null : error;
-    if (!ok && this.getAnswer(question) === option) this.vote.option = "";
-    this.options.onChange();
+  /** Handles a sign that the server is reachable: drops an old error, and retries whatever it has held up. */
+  handleHeartbeat(): void {
+    if (Date.now() - this.failedAt > ERROR_DURATION_MS) this.error = null;
+    if (this.classroom) this.update(this.classroom);
   }
 
   /** Handles an update of the classroom's state: joins the election if necessary, and reports a fired watch. */
   update(classroom: Classroom): void {
     // `admission` is "open" or "closed" to new phones while the classroom is running, and empty otherwise.
-    const isClassroomRunning = Boolean(classroom.admission);
-    // A request fails with "no-lab" while the classroom is unavailable. That error is now obsolete.
-    if (isClassroomRunning && this.error?.code === "no-lab") this.error = null;
+    if (classroom.admission && classroom.admission !== this.classroom?.admission) this.error = null;
+    this.classroom = classroom;
+    if (this.ballot.mayLackVote(classroom.question) && this.name) this.identity = "outdated";
+    if (classroom.admission && this.identity === "outdated") void this.loadIdentity();
     const phone = classroom.participants?.[this.name];
     if (phone) {
       this.reportFiredWatch(phone);
@@ -91,6 +96,29 @@ export class PhoneSession {
     }
   }
 
+  private async loadIdentity(): Promise<void> {
+    this.identity = "loading";
+    const { ok, value } = await this.options.read();
+    if (!ok) return this.options.schedule(() => (this.identity = "outdated"), REJOIN_WINDOW_MS);
+    this.identity = "known";
+    this.setIdentity(value);
+    // A watch that fired before a reload is no news.
+    this.lastFiredAt ??= this.classroom?.participants?.[this.name]?.fired_at;
+    if (this.classroom) this.update(this.classroom);
+    this.options.onChange();
+  }
+
+  private setIdentity(identity: ParticipantIdentity): void {
+    this.name = identity.name || this.name;
+    this.ballot.record(identity);
+  }
+
+  private setError(error: ErrorInfo | null): void {
+    this.error = error;
+    this.failedAt = Date.now();
+    if (error?.code === "unknown") this.identity = "outdated";
+  }
+
   private reportFiredWatch({ fired_at: firedAt }: Participant): void {
     if (firedAt === undefined || firedAt === this.lastFiredAt) return;
     this.lastFiredAt = firedAt;
@@ -99,7 +127,7 @@ export class PhoneSession {
 
   /** Whether to join now, given that the classroom does not list this phone. */
   private get shouldJoin(): boolean {
-    if (this.isBusy || this.isJoinThrottled || this.error) return false;
+    if (this.isBusy || this.isJoinThrottled || this.error || this.identity !== "known") return false;
     const hasNeverJoined = !this.name;
     return hasNeverJoined || this.wantsSession;
   }

@@ -64,6 +64,9 @@ function mapValues<Value>(record: Readonly<Record<string, Value>>, transform: (v
   return Object.fromEntries(Object.entries(record).map(([key, value]) => [key, transform(value)]));
 }
 
+/** A question with more characters than this, including its options, is set in a smaller font. */
+const LONG_QUESTION_LENGTH = 160;
+
 /** What the user can do with a question. A question that is replayed from the recording is read-only. */
 type QuestionAccess = "moderate" | "vote" | "read";
 
@@ -90,6 +93,7 @@ export function renderQuestionPanel(view: ViewState, { isCompact = false } = {})
   return html`<section
     class="question-panel"
     data-compact=${isCompact}
+    data-long=${[question.text, ...Object.values(question.options)].join("").length > LONG_QUESTION_LENGTH}
     data-open=${question.open === true}
     aria-label="Question"
   >
@@ -148,7 +152,7 @@ function renderOption(view: ViewState, question: Question, optionId: string, acc
     return html`<button type="button" data-tooltip="Mark as correct" @click=${markCorrect}>${label}</button>`;
   }
   if (access === "vote" && question.open) {
-    const isChosen = view.participation.question === question.id && view.participation.answer === optionId;
+    const isChosen = view.participation.getAnswer(question.id) === optionId;
     const vote = () => view.dispatch({ type: "answer-question", question: question.id, option: optionId });
     return html`<button type="button" aria-pressed=${isChosen} @click=${vote}>${label}</button>`;
   }

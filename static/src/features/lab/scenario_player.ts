@@ -52,25 +52,23 @@ export class ScenarioPlayer extends AppComponent {
   /** The buttons are never `disabled`, because they would lose the focus. */
   private renderControls(run: ScenarioRun): TemplateResult {
     const isLast = isLastStep(run.step);
-    // The second half of a double click would skip an answer, or end the run before its conclusion is read.
-    const advance = ({ detail: clickCount }: MouseEvent): void => {
-      if (clickCount > 1) return;
-      if (isLast) this.exit(run);
-      else this.move(1);
-    };
+    const advance = (): void => (isLast ? this.exit(run) : this.move(1));
     const exit = html`<button class="btn-line" @click=${() => this.exit(run)}>${icon("i-x")}Exit</button>`;
     const retry = html`<button class="btn-line" @click=${() => this.startAfter(run, run.name)}>
       ${icon("i-undo")}Try again
     </button>`;
     const next = run.step?.kind === "conclusion" ? getNextScenario(this.view, run.name) : undefined;
-    const startNext = ({ detail: clickCount }: MouseEvent): void => {
-      if (clickCount < 2) this.startAfter(run, next!.name);
-    };
+    const startNext = (): void => this.startAfter(run, next!.name);
     const hasFailed = run.step?.kind === "failure";
     return html`<div class="player-controls">
       ${isLast ? nothing : exit} ${hasFailed ? renderResetLabButton(this.view) : nothing}
       ${hasFailed && run.name !== CLIENT_TEST ? retry : nothing}
-      <button class="btn-line" aria-disabled=${!getStepCommand(this.view, -1)} @click=${() => this.move(-1)}>
+      <button
+        class="btn-line"
+        data-repeatable
+        aria-disabled=${!getStepCommand(this.view, -1)}
+        @click=${() => this.move(-1)}
+      >
         ${icon("i-left")}Back
       </button>
       <button class="btn-line player-next" aria-disabled=${Boolean(run.activity)} @click=${advance}>
@@ -101,7 +99,7 @@ export class ScenarioPlayer extends AppComponent {
     };
     const options = question.options.map(
       (option, index) =>
-        html`<button aria-pressed=${this.predictions.value[key] === index} @click=${() => choose(index)}>
+        html`<button aria-pressed=${this.getPrediction(run, question) === index} @click=${() => choose(index)}>
           ${escapeInvisible(option)}
         </button>`,
     );
@@ -112,7 +110,7 @@ export class ScenarioPlayer extends AppComponent {
 
   private renderAnswer(run: ScenarioRun, question: ScenarioQuestion, text: string): TemplateResult {
     const { correct, votes = [] } = question;
-    const predicted = this.predictions.value[getQuestionKey(run, question)];
+    const predicted = this.getPrediction(run, question);
     const voteCount = votes.reduce((sum, count) => sum + count, 0);
     const options = question.options.map((option, index) => {
       const verdict = index === correct ? "right" : index === predicted ? "wrong" : "other";
@@ -138,6 +136,14 @@ export class ScenarioPlayer extends AppComponent {
       </ul>
       <p class="player-sentence">${escapeInvisible(text)}</p>
       <p class="player-note">${predicted === undefined ? nothing : verdict} ${question.explanation}</p>`;
+  }
+
+  /** While the class has the question, a student's prediction is the vote that counts. It survives a reload. */
+  private getPrediction(run: ScenarioRun, question: ScenarioQuestion): number | undefined {
+    const poll = this.view.classroom?.question;
+    if (this.isPresenter || poll?.text !== question.text) return this.predictions.value[getQuestionKey(run, question)];
+    const index = Object.keys(poll.options).indexOf(this.view.participation.getAnswer(poll.id));
+    return index < 0 ? undefined : index;
   }
 
   private getOpenPoll({ text }: ScenarioQuestion): Question | null {

@@ -148,11 +148,18 @@ function renderNavigation(view: ViewState, { index, count, previousId, nextId }:
       aria-label="Previous event"
       data-tooltip="Previous event ([)"
       ?disabled=${!previousId}
+      data-repeatable
       @click=${() => select(previousId)}
     >
       ${icon("i-left")}
     </button>
-    <button aria-label="Next event" data-tooltip="Next event (])" ?disabled=${!nextId} @click=${selectNext}>
+    <button
+      data-repeatable
+      aria-label="Next event"
+      data-tooltip="Next event (])"
+      ?disabled=${!nextId}
+      @click=${selectNext}
+    >
       ${icon("i-right")}
     </button>
     ${

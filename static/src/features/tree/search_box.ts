@@ -4,6 +4,7 @@ import { guard } from "lit/directives/guard.js";
 import { live } from "lit/directives/live.js";
 import { repeat } from "lit/directives/repeat.js";
 import { isOnDemand } from "../../live/on_demand";
+import { showsRecordingFile } from "../../playback/point_in_time";
 import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
 import { icon } from "../../ui/icons";
@@ -102,6 +103,7 @@ export class TreeSearchBox extends AppComponent {
    * changes often.
    */
   protected override shouldUpdate(): boolean {
+    if (showsRecordingFile(this.view)) this.search.setRecordedAt(this.view.now);
     this.resumeSearch();
     const { text, mode, fieldFilter } = this.search;
     if (text) {

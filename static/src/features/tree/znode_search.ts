@@ -13,7 +13,7 @@ import type { ErrorInfo, Search, SearchHit as TopicHit } from "../../live/protoc
 import type { ReadablePaths } from "../../live/readable_paths";
 import { type SearchMode, searchTopic, type TopicKey } from "../../live/topics";
 import type { ViewState } from "../../live/view";
-import { formatChangeTime } from "../../playback/point_in_time";
+import { formatChangeTime, showsRecordingFile } from "../../playback/point_in_time";
 import { Observable } from "../../ui/observable";
 import type { Services } from "../../ui/services";
 
@@ -73,6 +73,8 @@ export class ZnodeSearch extends Observable {
   phase: "waiting" | "started" | "canceled" = "waiting";
   /** Whether a search walks the ensemble's tree once, instead of following the mirror. */
   isOnDemand = false;
+  /** The displayed time of a recording file, which has no live tree and no data to search. Otherwise it is null. */
+  recordedAt: number | null = null;
   /** The index of the hit that has the keyboard focus, or `NO_ACTIVE_HIT`. */
   activeIndex = NO_ACTIVE_HIT;
   private errorsByField: Partial<Record<SearchField, ErrorInfo | null>> = {};
@@ -100,7 +102,7 @@ export class ZnodeSearch extends Observable {
 
   /** The fields that are searched. Each costs a walk in on-demand mode, so only there does the filter apply. */
   get fields(): readonly SearchField[] {
-    if (this.readablePaths?.length === 0) return ["name"];
+    if (this.readablePaths?.length === 0 || this.recordedAt !== null) return ["name"];
     if (!this.isOnDemand) return SEARCH_FIELDS;
     if (this.isPath) return ["data"];
     return this.fieldFilter ? [this.fieldFilter] : SEARCH_FIELDS;
@@ -208,7 +210,7 @@ export class ZnodeSearch extends Observable {
    */
   searchDeletions(text: string, signal: AbortSignal): Promise<Outcome<RecordedChange[]> | null> {
     const filters = { kind: "deleted", q: text, latest: true, limit: MAX_LOADED_DELETIONS } as const;
-    const query = { path: ROOT, recursive: true, data: false, ...filters };
+    const query = { path: ROOT, recursive: true, data: false, to: this.recordedAt ?? undefined, ...filters };
     this.lastDeletionSearch = this.lastDeletionSearch.then(() =>
       signal.aborted ? null : this.services.api.request("GET", "/api/history", { query }),
     );
@@ -248,7 +250,28 @@ export class ZnodeSearch extends Observable {
   run(): void {
     this.reset();
     this.phase = "started";
-    if (this.text && !this.error) this.subscriptions = this.fields.map((field) => this.subscribeTo(field));
+    if (!this.text || this.error) return;
+    if (this.recordedAt === null) this.subscriptions = this.fields.map((field) => this.subscribeTo(field));
+    else void this.searchRecording(this.recordedAt);
+  }
+
+  /** Searches a recording file again if its displayed time has moved to another second. */
+  setRecordedAt(at: number): void {
+    if (this.recordedAt !== null && Math.floor(at / 1_000) === Math.floor(this.recordedAt / 1_000)) return;
+    this.recordedAt = at;
+    if (this.phase === "started") this.run();
+  }
+
+  private async searchRecording(at: number): Promise<void> {
+    const { runCount, limit } = this;
+    const query = { q: this.text, mode: this.mode, at };
+    const { ok, value, error } = await this.services.api.request("GET", "/api/search", { query });
+    if (runCount !== this.runCount) return;
+    const found = ok ? value.hits : [];
+    const hits = Object.fromEntries(found.slice(0, limit).map((hit) => [hit.path, hit]));
+    this.results = { name: { hits, done: true, truncated: found.length > limit } };
+    this.errorsByField.name = error;
+    this.notify();
   }
 
   private reset(): void {
@@ -372,7 +395,9 @@ export class DeletedZnodeSearch {
       .slice(0, MAX_LISTED_DELETIONS);
     if (!listed.length) {
       const reach =
-        liveHits.length || error || isTruncated ? "" : formatHistoryReach(view.status?.history, view.serverNow);
+        liveHits.length || error || isTruncated || showsRecordingFile(view)
+          ? ""
+          : formatHistoryReach(view.status?.history, view.serverNow);
       return reach ? html`<p class="search-history">No deleted znode matches. ${reach}</p>` : nothing;
     }
     return html`<h2 class="hit-heading">Deleted</h2>
@@ -383,7 +408,7 @@ export class DeletedZnodeSearch {
 
   private renderDeletion(view: ViewState, deletion: RecordedChange): TemplateResult {
     const { path, at, author } = deletion;
-    const now = view.serverNow;
+    const now = showsRecordingFile(view) ? view.now : view.serverNow;
     // `from` is set if the exact time is unknown. The deletion then happened between `from` and `at`.
     const time = deletion.from ? formatChangeTime(deletion, now) : formatTimeAgo(Math.max(0, now - at));
     const select = (): void => view.dispatch({ type: "select", selection: { kind: "znode", path } });

@@ -6,15 +6,15 @@ describe("LecturerSync", () => {
   it("navigates to the lecturer's URL only while following", () => {
     const navigate = vi.fn();
     const sync = new LecturerSync({ publish: () => {}, navigate });
-    sync.update({ follow_url: "/znodes" });
+    sync.update({ admission: "open", follow_url: "/znodes" });
     expect(navigate).not.toHaveBeenCalled();
     // Starting to follow navigates to the latest URL at once. A repeated URL is ignored.
     sync.setFollowing(true);
-    sync.update({ follow_url: "/servers" });
-    sync.update({ follow_url: "/servers" });
+    sync.update({ admission: "open", follow_url: "/servers" });
+    sync.update({ admission: "open", follow_url: "/servers" });
     expect(navigate.mock.calls).toEqual([["/znodes"], ["/servers"]]);
     sync.setFollowing(false);
-    sync.update({ follow_url: "/lab" });
+    sync.update({ admission: "open", follow_url: "/lab" });
     expect(navigate).toHaveBeenCalledTimes(2);
     sync.setFollowing(true);
     expect(navigate).toHaveBeenLastCalledWith("/lab");

@@ -13,10 +13,12 @@ const OPEN_CLASSROOM = withOwnPhone({});
 /** After a restart, the class is open but no longer lists any phone. */
 const RESTARTED_CLASSROOM: Classroom = { admission: "open" };
 
-const createSession = () => {
+const createSession = ({ isNewUser = true } = {}) => {
   const options = {
     // The backend accepts the join request, and names the phone "maple".
     post: vi.fn(async () => ({ ok: true as const, error: null, value: { name: "maple" } })),
+    read: async () => ({ ok: true as const, error: null, value: { name: "maple", question: "q", answer: "b" } }),
+    isNewUser,
     onChange: vi.fn(),
     onWatchFired: vi.fn(),
     // Skip all delays.
@@ -75,4 +77,23 @@ it("does not rejoin after leaving", async () => {
   session.update(RESTARTED_CLASSROOM);
   // The only request is the initial join.
   expect(options.post).toHaveBeenCalledTimes(1);
+});
+
+it("finds its place and its vote again after a reload, although joining is locked", async () => {
+  const { options, session } = createSession({ isNewUser: false });
+  session.update({ ...OPEN_CLASSROOM, admission: "closed" });
+  await waitFor(() => expect(session.name).toBe("maple"));
+  expect([session.wantsSession, session.ballot.getAnswer("q")]).toEqual([true, "b"]);
+  expect(options.post).not.toHaveBeenCalled();
+});
+
+it("drops an error once the server has been reachable for a while", async () => {
+  const { options, session } = await createJoinedSession();
+  options.post.mockResolvedValueOnce({ ok: false, error: { code: "unknown", message: "No response." } } as never);
+  await session.run("leave");
+  session.handleHeartbeat();
+  expect(session.error).not.toBeNull();
+  vi.advanceTimersByTime(7_000);
+  session.handleHeartbeat();
+  expect(session.error).toBeNull();
 });

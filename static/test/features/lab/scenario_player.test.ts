@@ -8,7 +8,7 @@ import { mount } from "../../support/mount";
 it.each([
   ["statement", "scenario.step"],
   ["conclusion", "scenario.reset"],
-])("stays at the %s that the first half of a double click on Next has shown", async (kind, method) => {
+])("leaves a %s with %s", async (kind, method) => {
   const step = { number: 2, kind, text: "Done.", picture: { at: 0 } };
   const page = await mount(null, {
     view: {
@@ -20,8 +20,6 @@ it.each([
   page.services.store.subscribe("scenario", () => {});
   await page.render(renderScenarioPlayer());
   const finish = page.root.querySelector(".player-next")!;
-  finish.dispatchEvent(new MouseEvent("click", { detail: 2 }));
-  expect(page.commands).toEqual([]);
   finish.dispatchEvent(new MouseEvent("click", { detail: 1 }));
   expect(page.commands[0]).toMatchObject({ method });
 });

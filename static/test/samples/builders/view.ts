@@ -57,7 +57,7 @@ export function view(
     hasEditor: false,
     lab: null,
     classroom: null,
-    participation: { phone: "", question: "", answer: "", address: "" },
+    participation: { phone: "", getAnswer: () => "", address: "" },
     following: { isLeading: false, isFollowing: false, url: "" },
     // An explicit null is kept. It means that the data has not arrived yet.
     status: parts.status === undefined ? status() : parts.status,
