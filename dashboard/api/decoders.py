@@ -14,7 +14,8 @@ from dashboard.api.znodes import ReadValue, read_value, validate_path
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
 from dashboard.core.limits import CapacityError
-from dashboard.decoding.encodings import ENCODINGS, find_declared_codec
+from dashboard.decoding.declarations import find_declared_codec
+from dashboard.decoding.encodings import ENCODINGS
 from dashboard.decoding.layers import AUTO, Decoded
 from dashboard.decoding.messages import DecoderInfo
 from dashboard.decoding.service import DecodingService
@@ -71,7 +72,7 @@ class DecodedBatch(Struct):
 class EncodeRequest(Request, frozen=True):
     text: str
     """The text to encode. The request fails if the encoding lacks one of its characters."""
-    encoding: Annotated[str, Meta(extra_json_schema={"enum": [*(each.name for each in ENCODINGS), "xml"]})] = (
+    encoding: Annotated[str, Meta(extra_json_schema={"enum": [*(charset.name for charset in ENCODINGS), "xml"]})] = (
         msgspec.field(name="as")
     )
     """The name of the encoding's decoder, such as 'text-gbk', or 'xml' for the encoding that the text declares."""

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import base64
+import codecs
 import difflib
 import json
+import os
 import re
 import sys
 import unicodedata
@@ -18,6 +20,7 @@ import click
 from dashboard.cli.api import CLUSTER_URL_SUFFIX, Api, Json
 from dashboard.cli.options import Znode, get_flags
 from dashboard.cli.reporting import escape
+from dashboard.cli.typed_text import decode_stored
 from zkbridge.common.abbreviation import escape_invisible
 from zkbridge.common.cluster_names import format_choices
 from zkbridge.model.text import format_count
@@ -30,6 +33,8 @@ MAX_COLUMN_CHARS = 100
 MAX_DECODE_VALUES = 200
 MAX_DECODE_BYTES = 500_000
 
+BYTES_PER_LINE = 16
+_TEXT_LABELS = ("JSON", "XML", "YAML", "properties", "text", "URL", "number")
 _CONTROL_BYTES = re.compile(rb"[\x00-\x08\x0e-\x1f]")
 
 Row = Sequence[object]
@@ -154,16 +159,14 @@ def diff_values(api: Api, path: str, old: bytes, new: bytes, decoder: str = "aut
 def diff_many_values(api: Api, pairs: Sequence[tuple[str, bytes, bytes]], decoder: str = "auto") -> list[str]:
     """Like `diff_values`, for each path with its old and its new value."""
     values = list(dict.fromkeys((path, data) for path, old, new in pairs if old != new for data in (old, new)))
-    decoded = dict(zip(values, _decode_values(api, values, decoder), strict=True))
+    decoded = dict(zip(values, decode_values(api, values, decoder), strict=True))
     return [
-        "(The data is the same.)"
-        if old == new
-        else _diff_decoded(old, new, [decoded[path, old], decoded[path, new]], decoder)
+        diff_decoded(old, new, [decoded.get((path, data), {}) for data in (old, new)], decoder)
         for path, old, new in pairs
     ]
 
 
-def _decode_values(api: Api, values: Sequence[tuple[str, bytes]], decoder: str) -> list[Json]:
+def decode_values(api: Api, values: Sequence[tuple[str, bytes]], decoder: str) -> list[Json]:
     results: list[Json] = []
     while remaining := values[len(results) : len(results) + MAX_DECODE_VALUES]:
         sizes = accumulate(len(path) + len(data) for path, data in remaining)
@@ -173,9 +176,12 @@ def _decode_values(api: Api, values: Sequence[tuple[str, bytes]], decoder: str) 
     return results
 
 
-def _diff_decoded(old: bytes, new: bytes, sides: Sequence[Json], decoder: str) -> str:
+def diff_decoded(old: bytes, new: bytes, sides: Sequence[Json], decoder: str) -> str:
+    """Return the diff of two values. ``sides`` are their decoded forms, of which 'text' uses only the encodings."""
+    if old == new:
+        return "(The data is the same.)"
     if decoder == "text":  # The decoder would cut off the end of a large value.
-        old_text, new_text = (data.decode(errors="backslashreplace") for data in (old, new))
+        old_text, new_text = (decode_stored(data) or data.decode(errors="backslashreplace") for data in (old, new))
     else:
         old_text, new_text = map(format_decoded, sides)
     if decoder == "auto" and any(side["text"] is None for side in sides):
@@ -190,7 +196,8 @@ def _diff_decoded(old: bytes, new: bytes, sides: Sequence[Json], decoder: str) -
         byte_lines = []
     elif old and new and _list_encodings(old, sides[0]) != _list_encodings(new, sides[1]):
         finding = "The encoding changes too"
-        byte_lines = [f"-{_format_first_bytes(old)}", f"+{_format_first_bytes(new)}"]
+        start = len(os.path.commonprefix([old, new])) // BYTES_PER_LINE * BYTES_PER_LINE
+        byte_lines = [f"-{_format_bytes_from(old, start)}", f"+{_format_bytes_from(new, start)}"]
     else:
         return diff
     summary = f"({finding}: {_describe_value(old, sides[0])}, then {_describe_value(new, sides[1])}.)"
@@ -198,16 +205,14 @@ def _diff_decoded(old: bytes, new: bytes, sides: Sequence[Json], decoder: str) -
 
 
 def _list_encodings(data: bytes, decoded: Json) -> list[str]:
-    """Return the labels of a value's layers from the inside out, without a format that is only text, such as JSON."""
-    *outer, content = (layer["label"] for layer in decoded["layers"])
-    if decoded["decoder"] == "number" and not re.fullmatch(rb"\s*[+-]?\d+\s*", data) and not outer:
-        return ["binary number"]
-    is_text = decoded["decoder"] in ("json", "xml", "yaml", "properties", "text", "url", "number")
-    return outer[::-1] if is_text else [content, *outer[::-1]]
+    """Return the labels of a value's layers, without a format that is only text, such as JSON."""
+    labels = [layer["label"] for layer in decoded["layers"] if layer["label"] not in _TEXT_LABELS]
+    return [*labels, "byte order mark"] if data.startswith(codecs.BOM_UTF8) else labels
 
 
-def _format_first_bytes(data: bytes, limit: int = 16) -> str:
-    return data[:limit].hex(" ").upper() + (" ..." if len(data) > limit else "")
+def _format_bytes_from(data: bytes, start: int) -> str:
+    end = start + BYTES_PER_LINE
+    return f"{'... ' if start else ''}{data[start:end].hex(' ').upper()}{' ...' if len(data) > end else ''}"
 
 
 def _normalize_appearance(text: str) -> list[str]:
@@ -215,9 +220,9 @@ def _normalize_appearance(text: str) -> list[str]:
 
 
 def _describe_value(data: bytes, decoded: Json) -> str:
-    labels = [layer["label"] for layer in decoded["layers"][::-1]]
-    encodings = _list_encodings(data, decoded)
-    return f"{format_count(len(data), 'byte')} of {' in '.join(encodings if len(encodings) == len(labels) else labels)}"
+    layers = " in ".join(layer["label"] for layer in decoded["layers"][::-1])
+    suffix = " with a byte order mark" if data.startswith(codecs.BOM_UTF8) else ""
+    return f"{format_count(len(data), 'byte')} of {layers}{suffix}"
 
 
 def encode_data(data: bytes) -> Json:

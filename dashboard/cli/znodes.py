@@ -1,7 +1,6 @@
 """The commands that read znodes, and those that change their data or ACLs, or create or delete them."""
 
 import base64
-import json
 import os
 import re
 import shlex
@@ -15,7 +14,7 @@ from typing import Any, BinaryIO
 
 import click
 
-from dashboard.cli import jobs, options, restore_offers
+from dashboard.cli import jobs, options, restore_offers, typed_text
 from dashboard.cli.api import Api, Json
 from dashboard.cli.options import Znode
 from dashboard.cli.output import (
@@ -23,7 +22,8 @@ from dashboard.cli.output import (
     announce_cluster,
     approve,
     confirm,
-    diff_values,
+    decode_values,
+    diff_decoded,
     encode_data,
     format_acl,
     format_decoded,
@@ -322,7 +322,8 @@ def create(
         raise click.UsageError("Specify either VALUE or --file.")
     if ttl == 0 or (container and (ttl or fields["sequential"])):
         raise click.UsageError("--ttl cannot be zero, and a container can have neither --ttl nor --sequential.")
-    data = encode_data(_read_input(value, file, allow_empty=allow_empty))
+    content = _read_input(value, file, allow_empty=allow_empty)
+    data = encode_data(content if file else _prepare_new_value(znode.path, content))
     announce_cluster(znode.cluster)
     api = Api(znode.cluster)
     _show_write_warning(api.get("/znodes", path=znode.path + ("0" * 10 if fields["sequential"] else "")))
@@ -350,9 +351,12 @@ def set_data(
     current = api.get("/znodes", path=znode.path)
     _show_write_warning(current)
     if create and version is None and not current["exists"]:
+        data = data if file else _prepare_new_value(znode.path, data)
         _create(api, {"path": znode.path, "data": encode_data(data), "parents": True})
         return
     _check_version(current, version, "Use --create to create it.")
+    if not file:
+        data = typed_text.encode_typed(data, base64.b64decode(current.get("data", "")))
     _send_data(api, current, data, dry_run=True)
     _replace(api, znode, current, data, "auto")
 
@@ -365,13 +369,14 @@ def edit(znode: Znode) -> None:
     api = Api(znode.cluster)
     current = api.get("/znodes", path=znode.path)
     _check_version(current, None, "Use 'zooscope create' to create it.")
-    old = _get_editable_data(current)
-    _send_data(api, current, old, dry_run=True)
+    old = _read_editable_text(current).encode()
+    stored = base64.b64decode(current["data"])
+    _send_data(api, current, stored, dry_run=True)
     _show_write_warning(current)
     # The editor's own swap and backup files also stay in this private directory.
     directory = Path(tempfile.mkdtemp(prefix="zooscope-"))
     extension = re.search(r"\.[a-z]{1,10}$", znode.path)
-    file = directory / f"value{extension[0] if extension else '.json' if _is_json_document(old) else '.txt'}"
+    file = directory / f"value{extension[0] if extension else '.json' if re.match(rb'[{[]', old) else '.txt'}"
     file.touch(0o600)
     file.write_bytes(old)
     is_written = False
@@ -384,7 +389,9 @@ def edit(znode: Znode) -> None:
         if new == old:
             write_result(current, "Nothing was changed.")
         else:
-            is_written = _replace(api, znode, current, new, "text")
+            data = typed_text.encode_typed(new, stored)
+            file.write_bytes(data)  # The advice below writes the file's exact bytes.
+            is_written = _replace(api, znode, current, data, "text")
     finally:
         if is_written or not file.exists() or file.read_bytes() == old:
             shutil.rmtree(directory)
@@ -410,30 +417,36 @@ def _read_input(value: str | None, file: BinaryIO | None, *, allow_empty: bool) 
     return data
 
 
-def _get_editable_data(current: Json) -> bytes:
+def _read_editable_text(current: Json) -> str:
     path = current["path"]
     if "data" not in current:
         raise click.ClickException(f"The data of {path} is {'redacted' if current.get('redacted') else 'unreadable'}.")
-    data = base64.b64decode(current["data"])
-    text = data.decode(errors="replace")
-    if text.encode() != data or _CONTROL_CHARACTERS.search(text):
+    text = typed_text.decode_stored(base64.b64decode(current["data"]))
+    if text is None or _CONTROL_CHARACTERS.search(text):
         raise click.ClickException(
             f"The data of {path} is binary. Redirect 'zooscope get' to a file, "
             "and write it with 'zooscope set --file FILE'."
         )
-    return data
+    return text
+
+
+def _prepare_new_value(path: str, typed: bytes) -> bytes:
+    _warn_of_syntax(path, typed.decode(errors="replace"))
+    return typed_text.encode_typed(typed)
+
+
+def _warn_of_syntax(path: str, text: str, stored_format: str = "") -> None:
+    if warning := typed_text.find_syntax_warning(path, text, stored_format):
+        note(f"Warning: {warning}")
 
 
 def _replace(api: Api, znode: Znode, current: Json, data: bytes, decoder: str) -> bool:
     """Show the diff, and write the data if the user agrees. Return whether it was written."""
     old = base64.b64decode(current.get("data", ""))
-    diff = (
-        diff_values(api, znode.path, old, data, decoder) if "data" in current else "(The current data is not readable.)"
-    )
-    if _is_json_document(old) and (error := _find_json_error(data)):
-        note(f"Warning: This replaces valid JSON with invalid JSON: {error}.")
-    else:
-        _warn_if_syntax_breaks(api, znode.path, old, data)
+    sides = decode_values(api, [(znode.path, old), (znode.path, data)], "auto")
+    diff = diff_decoded(old, data, sides, decoder) if "data" in current else "(The current data is not readable.)"
+    if sides[1]["decoder"] in ("json", "xml", "yaml", "properties", "text") and not sides[1]["truncated"]:
+        _warn_of_syntax(znode.path, sides[1]["text"], sides[0]["decoder"])
     heading = f"Version {current['stat']['version']} of {znode.path} would be replaced:"
     if not approve(znode, current, heading, *diff.split("\n")):
         return False
@@ -442,34 +455,9 @@ def _replace(api: Api, znode: Znode, current: Json, data: bytes, decoder: str) -
     return True
 
 
-def _warn_if_syntax_breaks(api: Api, path: str, old: bytes, new: bytes) -> None:
-    def decode(data: bytes, decoder: str) -> Any:
-        return api.send("POST", "/decode", {"path": path, "data": encode_data(data), "as": decoder})
-
-    syntax = decode(old, "auto")["decoder"]
-    if syntax in ("xml", "yaml") and (result := decode(new, syntax))["decoder"] != syntax:
-        note(f"Warning: This replaces valid {syntax.upper()}. {result['warning']}")
-
-
 def _send_data(api: Api, current: Json, data: bytes, *, dry_run: bool = False) -> Any:
     request = {"data": encode_data(data), "version": current["stat"]["version"], "mzxid": current["stat"]["mzxid"]}
     return api.send("PUT", "/znodes", request, path=current["path"], dry_run=dry_run)
-
-
-def _is_json_document(data: bytes) -> bool:
-    """Return whether this is a JSON object or array. A number or a word is usually just text."""
-    return data.lstrip().startswith((b"{", b"[")) and not _find_json_error(data)
-
-
-def _find_json_error(data: bytes) -> str:
-    def reject(name: str) -> None:
-        raise ValueError(f"{name} is not a JSON value")
-
-    try:
-        json.loads(data.decode(), parse_int=str, parse_constant=reject)
-    except (ValueError, RecursionError) as error:
-        return str(error)
-    return ""
 
 
 def _create(api: Api, request: Json) -> None:

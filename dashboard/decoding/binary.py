@@ -27,7 +27,8 @@ from dashboard.decoding.interface import (
     Text,
     decode_printable,
 )
-from dashboard.decoding.text import Properties, Yaml
+from dashboard.decoding.text import Json, Properties, Yaml
+from dashboard.decoding.xml import Xml
 
 # MessagePack and CBOR are displayed as JSON. Values that JSON cannot express use CBOR's diagnostic notation (RFC 8949).
 
@@ -258,7 +259,7 @@ class Number:
             return Text("\n".join([text.strip(), *_describe_timestamps(int(text))]))
         if len(data) not in _BINARY_SIZES:
             raise DecodeError("Not a number. Expected decimal digits, or 1, 2, 4 or 8 bytes.")
-        return Text("\n".join(_describe_binary_number(data)))
+        return Text("\n".join(_describe_binary_number(data)), label=f"{8 * len(data)}-bit binary number")
 
 
 def _describe_binary_number(data: bytes) -> Iterator[str]:
@@ -287,7 +288,6 @@ _SPACE = re.compile(rb"[ \t\r\n]+")
 _BASE64 = re.compile(rb"(?:[A-Za-z0-9+/]*|[A-Za-z0-9_-]*)={0,2}")
 _HEX = re.compile(rb"(?:0[xX])?[0-9A-Fa-f]+")
 _MIN_DETECTED_BYTES = 12
-_JSON_OR_XML = re.compile(r"""\s*(?:\{\s*".*}|\[\s*[\[{"\d].*]|<[?!A-Za-z_].*>)\s*""", re.DOTALL)
 
 
 class Base64:
@@ -337,9 +337,9 @@ def _has_structure(data: bytes, max_layers: int = MAX_LAYERS) -> bool:
     text = decode_printable(data)
     if text is None:
         return False
-    if _JSON_OR_XML.fullmatch(text):
+    if text.rstrip().endswith(("}", "]", ">")) and (Json().detect(data, "") or Xml().detect(data, "")):
         return True
-    if "\n" in text and any(each.detect(data, "") >= MIN_AUTO_CONFIDENCE for each in (Properties(), Yaml())):
+    if "\n" in text and any(decoder.detect(data, "") >= MIN_AUTO_CONFIDENCE for decoder in (Properties(), Yaml())):
         return True
     for decode in (_decode_hex, _decode_base64) if max_layers else ():
         with suppress(DecodeError):

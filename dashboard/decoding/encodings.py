@@ -7,10 +7,10 @@ the encoding. `guess_encoding` only makes a suggestion, because its guesses are 
 from __future__ import annotations
 
 import codecs
-import re
 
 from charset_normalizer import from_bytes
 
+from dashboard.decoding.declarations import find_declared_codec
 from dashboard.decoding.interface import (
     Bytes,
     DecodeError,
@@ -18,17 +18,6 @@ from dashboard.decoding.interface import (
     decode_printable,
     trim_partial_character,
 )
-
-_XML_ENCODING = re.compile(rb"<\?xml[^>]{1,100}\sencoding\s*=\s*[\"']([A-Za-z][A-Za-z0-9._-]{0,39})[\"']")
-
-
-def find_declared_codec(data: bytes) -> str | None:
-    """Return Python's name for the encoding in an XML declaration, or None if there is none or it is unknown."""
-    declaration = _XML_ENCODING.match(data)
-    try:
-        return codecs.lookup(declaration[1].decode()).name if declaration else None
-    except LookupError:
-        return None
 
 
 class Encoding:
@@ -84,7 +73,9 @@ ENCODINGS = (
 )
 
 # UTF-16 is not guessed, because almost any bytes are valid in it.
-_GUESSABLE = {codecs.lookup(each.codec).name: each for each in ENCODINGS if not each.codec.startswith("utf-16")}
+_GUESSABLE = {
+    codecs.lookup(encoding.codec).name: encoding for encoding in ENCODINGS if not encoding.codec.startswith("utf-16")
+}
 
 
 def guess_encoding(data: bytes) -> Encoding | None:

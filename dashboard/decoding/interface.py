@@ -42,6 +42,8 @@ class Text:
     language: str = "text"
     truncated: bool = False
     warning: str = ""
+    # Replaces the decoder's label, if the decoder reads several formats.
+    label: str = ""
 
 
 @dataclass(frozen=True)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 from collections.abc import Callable, Sequence
 
 import msgspec
@@ -200,7 +201,7 @@ class LayeredDecoder:
         if len(encoded) > MAX_OUTPUT_BYTES:
             text = trim_partial_character(encoded[:MAX_OUTPUT_BYTES]).decode("utf-8", "replace")
             return Text(text, result.language, truncated=True, warning=result.warning)
-        return Text(encoded.decode(), result.language, result.truncated, result.warning)
+        return dataclasses.replace(result, text=encoded.decode())
 
     def _rank_decoders(self, data: bytes) -> list[tuple[float, Decoder]]:
         """Return the matching decoders by descending confidence. Ties keep their original order."""
@@ -229,9 +230,12 @@ class LayeredDecoder:
             self._truncated = True
             self._warnings.append(f"Only the first {MAX_HEX_BYTES:,} of {len(raw):,} bytes are shown.")
             raw = raw[:MAX_HEX_BYTES]
+        layers = [Choice(decoder.name, decoder.label) for decoder in self._layers]
+        if isinstance(result, Text) and result.label:
+            layers[-1] = Choice(layers[-1].name, result.label)
         return Decoded(
             decoder=self._layers[-1].name,
-            layers=[Choice(decoder.name, decoder.label) for decoder in self._layers],
+            layers=layers,
             language=result.language if isinstance(result, Text) else "",
             text=result.text if isinstance(result, Text) else None,
             hex=None if raw is None else raw.hex(),

@@ -124,7 +124,7 @@ class Yaml:
             raise DecodeError("Not valid UTF-8 text.")
         depth = 0
         has_collection = False
-        anchors = set()
+        anchors: set[str | None] = set()
         try:
             for event in yaml.parse(text, Loader=yaml.CSafeLoader):
                 if isinstance(event, yaml.CollectionStartEvent):
@@ -137,7 +137,9 @@ class Yaml:
                 if isinstance(event, yaml.AliasEvent) and event.anchor not in anchors:
                     line = f", line {event.start_mark.line + 1}" if event.start_mark else ""
                     raise DecodeError(f"Invalid YAML: an alias has no anchor{line}.")
-                if isinstance(event, yaml.NodeEvent):
+                if isinstance(event, yaml.DocumentEndEvent):
+                    anchors.clear()
+                elif isinstance(event, yaml.NodeEvent):
                     anchors.add(event.anchor)
         except yaml.MarkedYAMLError as error:
             mark = error.problem_mark
@@ -150,8 +152,8 @@ class Yaml:
         return Text(text, "yaml")
 
 
-_PROPERTY = re.compile(r"[ \t]*[\w.$/-]+[ \t]*[=:]")
-_PROPERTY_WITH_EQUALS = re.compile(r"[ \t]*[A-Za-z_][\w.$/-]*[ \t]*=")
+_PROPERTY = re.compile(r"[ \t]*[\w.$/\[\]-]+[ \t]*[=:]")
+_PROPERTY_WITH_EQUALS = re.compile(r"[ \t]*\w[\w.$/\[\]-]*[ \t]*=")
 
 
 class Properties:

@@ -87,27 +87,30 @@ function decodeUtf8(bytes: Uint8Array, isTruncated: boolean): string | null {
   }
 }
 
-/**
- * Returns the encoding in the text's XML declaration, or "". UTF-16 and UTF-32 are ignored, because .NET declares UTF-16
- * for any XML that it writes to a string.
- */
+/** Returns the encoding in the text's XML declaration. It is "" if there is none, or if it is UTF-8, the default. */
 export function findDeclaredCharset(text: string): string {
-  return /^<\?xml[^>]{1,100}\sencoding\s*=\s*["'](?!utf-?(?:16|32))([\w.-]{1,40})["']/i.exec(text)?.[1] ?? "";
+  return /^<\?xml[^>]{1,100}\sencoding\s*=\s*["'](?!utf-?8["'])([\w.-]{1,40})["']/i.exec(text)?.[1] ?? "";
 }
 
-export function isUtf8OrUndeclared(charset: string): boolean {
-  return /^(?:utf-?8)?$/i.test(charset);
+export type TextSyntax = "json" | "xml" | "yaml" | "properties" | "text";
+
+export function findSyntaxOfName(name: string): TextSyntax | undefined {
+  return /\.(json|xml|yaml|properties)$/.exec(name.replace(/\.yml$/, ".yaml"))?.[1] as TextSyntax | undefined;
 }
 
 /** Guesses a syntax from a znode's name and the start of its text, which need not be valid. */
-export function guessSyntax(name: string, text: string): "json" | "xml" | "yaml" | "properties" | "text" {
+export function guessSyntax(name: string, text: string): TextSyntax {
   const start = text.slice(0, 4_000).replace(/^(?:\s*#.*\n)*\s*/, "");
-  // Other text after "[" suggests a log line, or the section of an INI file.
-  if (name.endsWith(".json") || /^(?:\{|\[\s*(?:[[{"]|[\d.]+\s*,))/.test(start)) return "json";
-  if (name.endsWith(".xml") || /^<[?!\p{L}_]/u.test(start)) return "xml";
-  if (name.endsWith(".properties") || /^[A-Za-z_][\w.$/-]*[ \t]*=(?![=\s]*$)/.test(start)) return "properties";
-  return /\.ya?ml$/.test(name) || /^(?:---|[a-z_][\w.$/-]*:)\s/.test(start) ? "yaml" : "text";
+  return findSyntaxOfName(name) ?? SYNTAX_STARTS.find(([, pattern]) => pattern.test(start))?.[0] ?? "text";
 }
+
+const SYNTAX_STARTS: readonly [TextSyntax, RegExp][] = [
+  // Other text after "[" suggests a log line, or the section of an INI file.
+  ["json", /^(?:\{|\[\s*(?:[[{"]|(?:[\d.-]+|true|false|null)\s*,))/],
+  ["xml", /^<[?!\p{L}_]/u],
+  ["properties", /^[\w.$/[\]-]+[ \t]*=(?![=\s]*$)/],
+  ["yaml", /^(?:---|-|[\w.$/-]+:)\s/],
+];
 
 /** Whether two texts differ at most in line endings, trailing spaces, or the composition of their characters. */
 export function looksSame(left: string, right: string): boolean {

@@ -1,6 +1,6 @@
 import type { ApiClient } from "../api/client";
 import { clusterUrl } from "../api/urls";
-import type { SearchMatch } from "../format/content";
+import type { SearchMatch, TextSyntax } from "../format/content";
 
 export interface ViewerContent {
   text: string;
@@ -21,7 +21,7 @@ export interface TextViewer {
 
 export type ViewerLoader = () => Promise<new (container: HTMLElement) => TextViewer>;
 
-export type FieldSyntax = "json" | "xml" | "yaml" | "properties" | "text" | "hex";
+export type FieldSyntax = TextSyntax | "hex";
 
 export interface FieldIssue {
   line: number;

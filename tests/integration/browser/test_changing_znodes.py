@@ -195,6 +195,19 @@ def test_acl_tab_follows_a_recursive_change(operator: Page, demo: Demo) -> None:
     expect(operator.find(".inspector .acl")).to_contain_text("digest:bob")
 
 
+def test_acl_tab_follows_a_lockout(operator: Page, demo: Demo) -> None:
+    path = f"{ROOT_PATH}/locked"
+    with demo.zookeeper() as client:
+        client.create(path)
+        operator.expected_errors.add("403")
+        operator.open(znode_url(path) + "&znode-tab=acl")
+        expect(operator.find(".inspector")).to_contain_text("Anyone has all permissions.")
+        acl = [{"scheme": "ip", "id": "192.0.2.1", "perms": "cdrwa"}]
+        assert operator.request("PUT", f"/api/acl?path={path}", {"acl": acl, "aversion": 0}).ok
+        expect(operator.find(".inspector")).not_to_contain_text("Anyone has all permissions.")
+        client.delete(path)
+
+
 def test_enter_renames_while_the_znodes_are_being_counted(operator: Page, demo: Demo) -> None:
     with demo.zookeeper() as client:
         client.ensure_path(f"{ROOT_PATH}/counted")

@@ -12,6 +12,7 @@ from playwright.sync_api import Locator, Route, expect
 
 from tests.integration.browser.demo import Demo
 from tests.integration.browser.page import Page, znode_url
+from tests.unit.dashboard.decoding.samples import SAMPLES
 
 ROOT_PATH = "/editing"
 
@@ -183,15 +184,47 @@ def test_text_is_parsed_when_it_is_saved(
     replace_text(operator, typed)
     operator.tab.keyboard.press("ControlOrMeta+s")
     expect(dialog).to_contain_text(f"Syntax error in {syntax}.")
+    button(dialog, "Go to error").click()
+    client.delete(path)
+    button(dialog, "Re-create znode").click()
+    expect(dialog).to_contain_text(f"Syntax error in {syntax}.")
 
 
-@pytest.mark.parametrize("charset", ["ISO-8859-1", "ISO-8859-15"])
+def test_new_znode_with_a_syntax_error_needs_its_own_button(operator: Page, client: KazooClient) -> None:
+    operator.open(znode_url(ROOT_PATH)).button("New").first.click()
+    operator.tab.get_by_label("Name").fill("broken")
+    operator.find("dialog .cm-content").fill("- *.example.com")
+    for _ in range(2):
+        operator.find("dialog [type=submit]").click()
+        expect(operator.find("dialog .payload .field-message")).to_contain_text("no anchor")
+    assert not client.exists(f"{ROOT_PATH}/broken")
+    operator.button("Create anyway").click()
+    operator.wait_until("the znode is created", lambda: client.exists(f"{ROOT_PATH}/broken"))
+
+
+@pytest.mark.thorough
+def test_editor_reproduces_the_bytes_of_every_format(operator: Page, client: KazooClient) -> None:
+    """A revert opens the earlier value in the editor, and saves it without an edit."""
+    values = {
+        client.create(f"{ROOT_PATH}/format-", data, sequence=True): data for data, _, _ in SAMPLES.values() if data
+    }
+    for path in values:
+        operator.open(znode_url(path) + "&znode-tab=history")
+        client.set(path, b"other")
+        operator.button("Use this value").first.click()
+        button(operator.find("[data-kind=editor]"), "Save").click()
+        expect(operator.find("[data-kind=editor]")).to_have_count(0)
+    client.sync(ROOT_PATH)
+    assert {path: client.get(path)[0] for path in values} == values
+
+
+@pytest.mark.parametrize("charset", ["ISO-8859-1", "ISO-8859-15", "GB2312"])
 def test_xml_is_saved_in_its_declared_encoding(operator: Page, client: KazooClient, charset: str) -> None:
     document = f'<?xml version="1.0" encoding="{charset}"?><a>%s</a>'
     path = client.create(f"{ROOT_PATH}/declared", (document % "x").encode())
     for letters in ("ü", "üé"):
         dialog = open_editor(operator, path)
-        replace_text(operator, document % "北")
+        replace_text(operator, document % "镕")
         operator.expected_errors = {"400"}
         button(dialog, "Review").click()
         expect(dialog).to_contain_text("cannot be encoded")

@@ -1,7 +1,7 @@
 import type { ReactiveControllerHost } from "lit";
 import { CodeEditor } from "./code_editor";
 import { convertSyntax, type EditableValue, type OpenedValue } from "./editable_value";
-import { describeEncodings, type EncodingLayer, isCharset } from "./encodings";
+import { describeEncodings, isOptional } from "./encodings";
 import type { LocatedIssue, Syntax } from "./syntax";
 import type { TextLayout } from "./text_layout";
 
@@ -10,11 +10,6 @@ import type { TextLayout } from "./text_layout";
  * `layout` (details such as line endings, or null for hex) and `encodings` (such as gzip).
  */
 export type ValueMetadata = Omit<OpenedValue, "text" | "syntax">;
-
-/** Whether the user can choose to save without this layer. XML must have the character set that it declares. */
-export function isOptional(layer: EncodingLayer, { layout }: ValueMetadata): boolean {
-  return !(isCharset(layer) && layout?.declaredCharset);
-}
 
 /** Holds the value (a znode's data as text) that is being edited, and detects whether the user has changed it. */
 export class EditBuffer {
@@ -50,7 +45,7 @@ export class EditBuffer {
   get editedValue(): EditableValue | null {
     const { codeEditor, metadata } = this;
     if (!codeEditor || !metadata) return null;
-    const encodings = metadata.encodings.filter((layer) => this.keepsEncodings || !isOptional(layer, metadata));
+    const encodings = metadata.encodings.filter((layer) => this.keepsEncodings || !isOptional(layer));
     return { text: codeEditor.text, syntax: codeEditor.syntax, layout: metadata.layout, encodings };
   }
 
@@ -91,7 +86,7 @@ export class EditBuffer {
     const { codeEditor, metadata } = this;
     if (!codeEditor || !metadata) return;
     // Remember encodings that the user has turned off, so that they can be turned on again.
-    const areEncodingsTurnedOff = !this.keepsEncodings && !encodings.some((layer) => isOptional(layer, metadata));
+    const areEncodingsTurnedOff = !this.keepsEncodings && !encodings.some(isOptional);
     const newEncodings = areEncodingsTurnedOff ? metadata.encodings : encodings;
     this.metadata = { ...metadata, layout, encodings: newEncodings };
     const eol = layout?.eol ?? "\n";

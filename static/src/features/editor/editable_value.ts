@@ -3,7 +3,7 @@ import type { ApiClient } from "../../api/client";
 import { AUTO_DECODER, type DecodedData, parseDecodedData } from "../../api/decoded_data";
 import type { EncodeRequest } from "../../api/endpoints";
 import { fromBase64, toBase64 } from "../../format/bytes";
-import { findDeclaredCharset, guessSyntax, isUtf8OrUndeclared } from "../../format/content";
+import { findDeclaredCharset, findSyntaxOfName, guessSyntax } from "../../format/content";
 import { capitalize } from "../../format/text";
 import { getPreferredDecoder } from "../../ui/decoder_preferences";
 import {
@@ -23,6 +23,7 @@ import {
   encodeText,
   escapeNonAscii,
   expandSingleLineJson,
+  isAscii,
   isPrintable,
   type TextLayout,
   toStoredText,
@@ -61,15 +62,22 @@ export function toContentBytes({ text, syntax, layout }: ValueText): Uint8Array 
  */
 export function prepareForSaving(value: EditableValue, encodeCharset: CharsetEncoder): EditableValue {
   const { text, syntax, layout, encodings } = value;
-  if (syntax === "properties" && layout?.usesEscapes) return { ...value, text: escapeNonAscii(text) };
-  const charset = findDeclaredCharset(text);
-  // A byte order mark outranks the declaration. Under an unchanged declaration, the stored characters keep their bytes.
-  const isUtf16 = encodings.some(({ name }) => name.includes("utf-16"));
-  if (!layout || layout.bom || isUtf16 || charset === layout.declaredCharset) return value;
-  const outerLayers = encodings.filter((layer) => !isCharset(layer));
-  if (isUtf8OrUndeclared(charset)) return { ...value, encodings: outerLayers };
-  const isAscii = !/[\u0080-\uffff]/.test(text);
-  return isAscii ? value : { ...value, encodings: [...outerLayers, createDeclaredLayer(charset, encodeCharset)] };
+  // A revert writes the earlier bytes, whatever they declare.
+  if (!layout || text === layout.storedText) return value;
+  if (usesEscapes(layout.storedText, syntax)) return { ...value, text: escapeNonAscii(text) };
+  const [charset, storedCharset] = [findDeclaredCharset(text), findDeclaredCharset(layout.storedText)];
+  // A byte order mark outranks the declaration. .NET declares UTF-16 for any XML that it writes to a string.
+  if (layout.bom || (!charset && !storedCharset) || (charset === storedCharset && UTF_16.test(charset))) return value;
+  const declaredLayers = charset ? [createDeclaredLayer(charset, encodeCharset)] : [];
+  return { ...value, encodings: [...encodings.filter((layer) => !isCharset(layer)), ...declaredLayers] };
+}
+
+const UTF_16 = /^utf-?16/i;
+
+/** Whether these are ASCII properties with an escape. "city: K\u00f6ln" is valid in properties, but looks like YAML. */
+function usesEscapes(text: string, syntax: Syntax): boolean {
+  const escape = syntax === "properties" ? /(?<!\\)(?:\\\\)*\\u[0-9a-f]{4}/i : /^[\w.-]+[: ][\w ]*\\u[0-9a-f]{4}/im;
+  return syntax !== "json" && syntax !== "xml" && isAscii(text) && escape.test(text);
 }
 
 /** Returns the bytes to store, or throws `EncodeError`. */
@@ -130,18 +138,13 @@ export async function openValue(
 ): Promise<OpenedValue> {
   const encodingLayers = decoded?.layers.slice(0, -1) ?? [];
   const formatLayer = decoded?.layers.at(-1);
-  let content = await removeEncodings(data, encodingLayers, encodeCharset);
+  const content =
+    (await removeDeclaredCharset(data, encodingLayers, encodeCharset)) ??
+    (await removeEncodings(data, encodingLayers, encodeCharset));
   if (!content) {
     // The editor could not apply one of the encodings again when saving.
     const notice = encodedNotice(encodingLayers, "Zooscope cannot reproduce that encoding exactly");
     return openAsPlainText(data, notice) ?? openAsHex(data, notice);
-  }
-
-  // The server has no decoder for some character sets that XML can declare, such as ISO-8859-15.
-  const charset = findDeclaredCharset(new TextDecoder().decode(content.bytes.subarray(0, 200)));
-  if (formatLayer?.name === "xml" && !isUtf8OrUndeclared(charset) && !decodeText(content.bytes)) {
-    const layers = [...encodingLayers, createDeclaredLayer(charset, encodeCharset)];
-    content = (await removeEncodings(data, layers, encodeCharset)) ?? content;
   }
 
   // The content of an encoded binary format is never edited as text, even if it happens to be printable.
@@ -153,12 +156,19 @@ export async function openValue(
     return encodedText ?? openAsHex(data, readOnlyNotice(formatLayer, "the raw bytes"));
   }
 
-  // The server reports text with a syntax error as plain text.
-  const isGuessed = formatLayer?.name === "text" && getPreferredDecoder(path) === AUTO_DECODER;
-  const syntax = isGuessed ? guessSyntax(path, contentText.text) : detectSyntax(formatLayer?.name, decoded?.language);
+  const syntax = chooseSyntax(path, contentText.text, decoded);
   const layout = syntax === "json" ? expandSingleLineJson(contentText) : contentText;
   const notice = readOnlyNotice(formatLayer, "the raw text");
   return { text: layout.text, syntax, layout, encodings: content.encodings, notice };
+}
+
+/** Decodes XML in exactly the character set that it declares. Returns null if it declares none, or does not fit it. */
+async function removeDeclaredCharset(data: Uint8Array, layers: DecodedData["layers"], encodeCharset: CharsetEncoder) {
+  const outerLayers = layers.filter((layer) => !isCharset(layer));
+  const xml = await removeEncodings(data, outerLayers, encodeCharset);
+  const charset = findDeclaredCharset(String.fromCharCode(...(xml?.bytes.subarray(0, 200) ?? [])));
+  if (!charset || UTF_16.test(charset)) return null;
+  return removeEncodings(data, [...outerLayers, createDeclaredLayer(charset, encodeCharset)], encodeCharset);
 }
 
 /** Opens the data as it is stored, without removing encodings. Returns null unless it is printable text. */
@@ -177,10 +187,12 @@ function decodePrintableText(bytes: Uint8Array): TextLayout | null {
   return layout && isPrintable(layout) ? layout : null;
 }
 
-function detectSyntax(formatName: string | undefined, language: string | undefined): Syntax {
-  // `language` describes the decoded form, but a URL is edited in its original form.
-  if (formatName === "url") return "text";
-  return SYNTAXES.find((syntax) => syntax === language) ?? "text";
+/** The user's choice of a decoder comes first, and then the znode's extension, such as ".yaml". */
+function chooseSyntax(path: string, text: string, decoded: DecodedData | null): Syntax {
+  const detected = SYNTAXES.find((syntax) => syntax === decoded?.decoder);
+  if (!decoded || getPreferredDecoder(path) !== AUTO_DECODER) return detected ?? "text";
+  // The server reports text with a syntax error as plain text.
+  return detected === "text" ? guessSyntax(path, text) : (findSyntaxOfName(path) ?? detected ?? "text");
 }
 
 /**

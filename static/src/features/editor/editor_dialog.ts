@@ -17,11 +17,11 @@ import { renderSignInAgain } from "../../ui/sign_in_again";
 import { renderWriteWarning } from "../../ui/write_warning";
 import type { Services } from "../../ui/services";
 import { createDiffView, type DiffView } from "./diff_view";
-import { isOptional, type ValueMetadata } from "./edit_buffer";
+import type { ValueMetadata } from "./edit_buffer";
 import type { EditSession } from "./edit_session";
 import { EditorController } from "./editor_controller";
 import { renderEditorFooter } from "./editor_footer";
-import { describeEncodings, isCharset } from "./encodings";
+import { describeEncodings, isCharset, isOptional } from "./encodings";
 import { type VersionedData, wasRecreated } from "./requests";
 import type { Review } from "./review";
 import { type Syntax, SYNTAX_LABELS, SYNTAXES } from "./syntax";
@@ -207,7 +207,7 @@ function summarizeConflict(conflict: VersionedData, base: VersionedData): string
 }
 
 function renderToolbar(editor: EditorController, syntax: Syntax, metadata: ValueMetadata): TemplateResult {
-  const encodings = metadata.encodings.filter((layer) => isOptional(layer, metadata));
+  const encodings = metadata.encodings.filter(isOptional);
   const isBusy = editor.session.phase !== "editing";
   const selectSyntax = (event: Event) => editor.toolbar.setSyntax((event.target as HTMLSelectElement).value as Syntax);
   const syntaxOptions = SYNTAXES.map(

@@ -65,7 +65,8 @@ function renderSyntaxPrompt(editor: EditorController, codeEditor: CodeEditor, is
   // Invalid hex cannot be converted to bytes. Invalid JSON cannot be joined into one line, so "Save anyway" appears
   // only after the user has cleared the toolbar's "Save on one line" checkbox.
   const canSaveAnyway = editor.changes.byteLength !== null;
-  const saveAnyway = () => void editor.saveWorkflow.startReview({ ignoreIssues: true });
+  const nextStep = editor.session.isDeleted ? "recreate" : "startReview";
+  const saveAnyway = () => void editor.saveWorkflow[nextStep]({ ignoreIssues: true });
   const goToError = (): void => {
     editor.footer.dismissPrompt();
     codeEditor.select(issue);

@@ -4,7 +4,8 @@
 // base64, hex, and character sets other than UTF-8.
 import { TEXT_DECODER_PREFIX } from "../../api/decoded_data";
 import { bytesEqual, fromBase64, fromHex, toBase64, toHex } from "../../format/bytes";
-import { decodeText, textWithBom } from "./text_layout";
+import { findDeclaredCharset } from "../../format/content";
+import { decodeText, isAscii, textWithBom } from "./text_layout";
 
 /** Data that decompresses to more than this is edited in its compressed form. This guards against a zip bomb. */
 const MAX_DECOMPRESSED_BYTES = 1_048_576;
@@ -22,8 +23,8 @@ export interface EncodingLayer extends LayerName {
 }
 
 /**
- * Encodes text in a character set, or throws `EncodeError`. `decoder` is `TEXT_DECODER_PREFIX` followed by the name of
- * the character set, or "xml" for the one that the text declares. The caller must supply this function, because browsers can encode only UTF-8.
+ * Encodes text in a character set, or throws `EncodeError`. `decoder` is the name of the character set's layer. The
+ * caller must supply this function, because browsers can encode only UTF-8.
  */
 export type CharsetEncoder = (text: string, decoder: string) => Promise<Uint8Array>;
 
@@ -65,6 +66,9 @@ export function isCharset({ name }: LayerName): boolean {
   return name.startsWith(TEXT_DECODER_PREFIX) || name === DECLARED_CHARSET;
 }
 
+/** Whether the user can choose to save without this layer. */
+export const isOptional = ({ name }: LayerName): boolean => name !== DECLARED_CHARSET;
+
 /** Returns the layer that saves XML in the character set that it declares. */
 export function createDeclaredLayer(charset: string, encodeCharset: CharsetEncoder): EncodingLayer {
   return { name: DECLARED_CHARSET, label: charset, encode: createCharsetEncoder(DECLARED_CHARSET, encodeCharset) };
@@ -94,6 +98,9 @@ function createCharsetEncoder(decoder: string, encodeCharset: CharsetEncoder): E
   return async (bytes) => {
     const decoded = decodeText(bytes);
     if (decoded === null) throw new EncodeError("the bytes are not valid text.");
+    // This lets the user insist on a declaration that the server does not know.
+    if (decoder === DECLARED_CHARSET && isAscii(decoded.text) && !/^utf/i.test(findDeclaredCharset(decoded.text)))
+      return bytes;
     // `decodeText` separates a byte order mark (BOM) from the text. `textWithBom` restores it if there was one.
     return encodeCharset(textWithBom(decoded), decoder);
   };

@@ -25,38 +25,61 @@ export function diffTokens(oldTokens: string[], newTokens: string[]) {
   return diffArrays(oldTokens, newTokens, { timeout: DIFF_TIMEOUT_MS });
 }
 
+/** Each line starts with its line break. Adjacent XML tags count as lines too, so that XML on one line can be merged. */
+const splitLines = (text: string): string[] => `\n${text}`.split(/(?=\n)|(?<=>)(?=<)/);
+
 /**
  * Performs a three-way merge by line. `mine` is the user's edit of `base`, and `theirs` is another client's. Returns
  * null if the texts are too different to compare in time.
  */
 export function merge(base: string, theirs: string, mine: string): MergeResult | null {
-  const baseLines = base.split("\n");
-  const theirQueue = findHunks(baseLines, theirs.split("\n"));
-  const myQueue = findHunks(baseLines, mine.split("\n"));
+  const baseLines = splitLines(base);
+  const theirQueue = findHunks(baseLines, splitLines(theirs));
+  const myQueue = findHunks(baseLines, splitLines(mine));
   if (!theirQueue || !myQueue) return null;
   const conflictLines: number[] = [];
   const incomingLines: number[] = [];
-  const lines: string[] = [];
-  const append = (added: string[]) => added.forEach((line) => lines.push(line));
+  let text = "";
+  let lineCount = 0;
+  const append = (lines: readonly string[], places?: number[]): void => {
+    places?.push(lineCount + (lines[0]?.startsWith("<") ? 0 : 1));
+    text += lines.join("");
+    lineCount += lines.filter((line) => line.startsWith("\n")).length;
+  };
   let baseIndex = 0;
-  // Each iteration copies the unchanged lines before the next changed region, and then one side's version of it.
+  // Each iteration copies the unchanged lines before the next changed region, and then that region's merged lines.
   while (theirQueue.length || myQueue.length) {
     const { from, to, theirHunks, myHunks } = takeRegion(baseLines, theirQueue, myQueue);
     const theirLines = applyHunks(baseLines, from, to, theirHunks);
     const myLines = applyHunks(baseLines, from, to, myHunks);
+    const areBothAdded = from === to && areSiblings(theirLines, myLines);
+    const isConflict = theirHunks.length > 0 && !areBothAdded && theirLines.join("") !== myLines.join("");
     append(baseLines.slice(baseIndex, from));
-    const lineNumber = lines.length + 1;
-    if (myHunks.length) {
-      const isConflict = theirHunks.length > 0 && theirLines.join("\n") !== myLines.join("\n");
-      if (isConflict) conflictLines.push(lineNumber);
-      append(myLines);
-    } else {
-      incomingLines.push(lineNumber);
-      append(theirLines);
-    }
+    if (!myHunks.length || areBothAdded) append(theirLines, incomingLines);
+    if (myHunks.length) append(myLines, isConflict ? conflictLines : undefined);
     baseIndex = to;
   }
-  return { text: lines.concat(baseLines.slice(baseIndex)).join("\n"), conflictLines, incomingLines };
+  append(baseLines.slice(baseIndex));
+  return { text: text.replace(/^\n/, ""), conflictLines, incomingLines };
+}
+
+/** Merges JSON as if every last item had a comma. Otherwise, appending an item would also change the line before it. */
+export function mergeJson(...texts: Parameters<typeof merge>): MergeResult | null {
+  const [base, theirs, mine] = texts.map((text) => text.replace(/(?<=[^\s[{,])(?=[ \t\r]*\n\s*[\]}])/g, ","));
+  const result = merge(base!, theirs!, mine!);
+  return result && { ...result, text: result.text.replace(/,(?=[ \t\r]*\n\s*[\]}])/g, "") };
+}
+
+/** Returns the indentation and the key of a line such as "pool: 10", "pool=10" or "<pool>10</pool>". */
+function findKey(line = ""): string | undefined {
+  return /^\s*(?:"[^"]*"|<?[\w.[\]$/-]+)(?=\s*[:=>])/.exec(line)?.[0];
+}
+
+/** Whether two insertions start with different keys at the same depth, so that their order does not matter. */
+function areSiblings([first]: readonly string[], [second]: readonly string[]): boolean {
+  const [firstKey, secondKey] = [findKey(first), findKey(second)];
+  if (!firstKey || !secondKey) return false;
+  return firstKey !== secondKey && firstKey.search(/\S/) === secondKey.search(/\S/);
 }
 
 /**
@@ -79,7 +102,7 @@ function takeRegion(baseLines: readonly string[], theirQueue: Hunk[], myQueue: H
     if (!hunk) break;
     const isFirst = !theirHunks.length && !myHunks.length;
     // Typing on a blank line adds a line too.
-    const resizes = hunk.lines.length !== hunk.to - hunk.from || baseLines[hunk.from] === "";
+    const resizes = hunk.lines.length !== hunk.to - hunk.from || baseLines[hunk.from] === "\n";
     if (!isFirst && hunk.from >= to && !(resizes && hunk.from === resizedUntil)) break;
     (isTheirs ? theirHunks : myHunks).push((isTheirs ? theirQueue : myQueue).shift()!);
     to = Math.max(to, hunk.to);
@@ -113,14 +136,36 @@ function findHunks(baseLines: string[], newLines: string[]): Hunk[] | null {
       openHunk.to = baseIndex;
     }
   }
-  return hunks.flatMap(splitByLine);
+  return hunks.flatMap((hunk) => splitByKey(baseLines, hunk));
 }
 
-/** Splits a hunk that replaces lines one for one, so that a conflict on one of them does not drop the others. */
-function splitByLine(hunk: Hunk): Hunk[] {
-  const { from, to, lines } = hunk;
-  if (lines.length !== to - from) return [hunk];
-  return lines.map((line, index) => ({ from: from + index, to: from + index + 1, lines: [line] }));
+/**
+ * Splits a hunk at the lines that keep their key, so that a conflict on one of them does not drop the others. Lines are
+ * not paired by position: if "b=2, c=3" becomes "c=4, d=5", "c=4" does not replace "b=2".
+ */
+function splitByKey(baseLines: readonly string[], { from, to, lines }: Hunk): Hunk[] {
+  const [oldIndexes, newIndexes] = [baseLines.slice(from, to), lines].map(indexUniqueKeys);
+  const hunks: Hunk[] = [];
+  let [oldStart, newStart] = [from, 0];
+  for (const [key, offset] of oldIndexes!) {
+    const [oldIndex, newIndex] = [from + offset, newIndexes!.get(key) ?? -1];
+    if (offset < 0 || newIndex < newStart) continue;
+    hunks.push({ from: oldStart, to: oldIndex, lines: lines.slice(newStart, newIndex) });
+    hunks.push({ from: oldIndex, to: oldIndex + 1, lines: [lines[newIndex]!] });
+    [oldStart, newStart] = [oldIndex + 1, newIndex + 1];
+  }
+  hunks.push({ from: oldStart, to, lines: lines.slice(newStart) });
+  return hunks.filter((hunk) => hunk.from < hunk.to || hunk.lines.length);
+}
+
+/** Maps each key to the index of its line, or to -1 if several lines have it. */
+function indexUniqueKeys(lines: readonly string[]): Map<string, number> {
+  const indexes = new Map<string, number>();
+  for (const [index, line] of lines.entries()) {
+    const key = findKey(line);
+    if (key) indexes.set(key, indexes.has(key) ? -1 : index);
+  }
+  return indexes;
 }
 
 /** Returns the base lines from `from` to `to`, with the hunks applied. */

@@ -4,7 +4,7 @@ import { bytesEqual } from "../../format/bytes";
 import { chooseDiffTexts, describeUnseenDifference, type DiffTexts } from "./diff_view";
 import { convertSyntax, type EditableValue, encodeValue, prepareForSaving, toContentBytes } from "./editable_value";
 import { type CharsetEncoder, describeEncodings } from "./encodings";
-import { merge } from "./merge";
+import { merge, mergeJson } from "./merge";
 import type { VersionedData } from "./requests";
 import type { LocatedIssue } from "./syntax";
 import { findSyntaxIssues } from "./syntax_tools";
@@ -27,7 +27,7 @@ export interface Review extends DiffTexts {
   conflictLines: readonly number[];
   /** The line numbers that only the other client changed. */
   incomingLines: readonly number[];
-  /** The first syntax error in merged text, such as a key that both sides have added. */
+  /** The first syntax error that the merge causes, such as a key that both sides have added. */
   issue: LocatedIssue | null;
   /** Whether `data` equals the data of `target`, so that there is nothing to save. */
   isIdentical: boolean;
@@ -51,7 +51,7 @@ export async function createReview(
   const merged = base && mergeValues(base, theirs, edited);
   const mine = prepareForSaving(merged?.value ?? edited, encodeCharset);
   const data = await encodeValue(mine);
-  const [issue = null] = merged ? await findSyntaxIssues(mine.text, mine.syntax, mine.layout?.eol) : [];
+  const issue = merged && (await findNewIssue(mine, [theirs, edited]));
   return {
     ...chooseDiffTexts(theirs, mine, target.data, data),
     target,
@@ -67,30 +67,38 @@ export async function createReview(
   };
 }
 
+async function findNewIssue(merged: EditableValue, sides: readonly EditableValue[]): Promise<LocatedIssue | null> {
+  const find = ({ text, layout }: EditableValue) => findSyntaxIssues(text, merged.syntax, layout?.eol);
+  const issues = await find(merged);
+  const known = issues.length ? (await Promise.all(sides.map(find))).flat() : [];
+  return issues.find(({ message }) => !known.some((issue) => issue.message === message)) ?? null;
+}
+
 /**
  * Performs a three-way merge of a znode's value. Both the user (`mine`) and another client (`theirs`) have changed
- * `base`. Returns null if a value is binary, or if the merge times out.
+ * `base`. Returns null if a value is binary, if the merge times out, or if its result cannot be saved.
  */
 function mergeValues(base: EditableValue, theirs: EditableValue, mine: EditableValue): MergedValue | null {
   const convertedTheirs = convertSyntax(theirs, mine.syntax);
   const convertedBase = convertSyntax(base, mine.syntax);
   // Only text has a `layout`, which records details such as its line endings.
   if (!convertedTheirs?.layout || !convertedBase?.layout || !mine.layout) return null;
-  const result = merge(
-    normalizeEol(convertedBase.text, convertedBase.layout),
-    normalizeEol(convertedTheirs.text, convertedTheirs.layout),
-    normalizeEol(mine.text, mine.layout),
-  );
+  // If a side has mixed line endings, they count as content. Otherwise, the result gets those of the other client.
+  const sides = [convertedBase, convertedTheirs, mine];
+  const normalized = sides.map(({ text, layout }) => normalizeEol(text, layout!));
+  const isMixed = normalized.some((text) => text.includes("\r"));
+  const texts = (isMixed ? sides.map(({ text }) => text) : normalized) as [string, string, string];
+  const result = mine.syntax === "json" ? mergeJson(...texts) : merge(...texts);
   if (!result) return null;
 
   const layout = mergeLayouts(convertedBase.layout, convertedTheirs.layout, mine.layout);
   // Adopt the other client's encodings, such as gzip, unless the user has changed them.
   const hasChangedEncodings = describeEncodings(mine.encodings) !== describeEncodings(base.encodings);
   const { encodings } = hasChangedEncodings ? mine : theirs;
-  const value = { text: result.text.replaceAll("\n", layout.eol), syntax: mine.syntax, layout, encodings };
+  const text = isMixed ? result.text : result.text.replaceAll("\n", layout.eol);
+  const value = { text, syntax: mine.syntax, layout, encodings };
   // Invalid JSON cannot be joined into one line.
-  if (!toContentBytes(value)) value.layout = { ...layout, savesOnOneLine: false, originalLine: "" };
-  return { value, conflictLines: result.conflictLines, incomingLines: result.incomingLines };
+  return toContentBytes(value) && { ...result, value };
 }
 
 /** Adopts the other client's layout. If the user has toggled saving JSON on one line, that choice is kept. */

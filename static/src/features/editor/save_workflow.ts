@@ -40,27 +40,33 @@ export class SaveWorkflow {
    * accepts text with syntax errors, provided that it can be converted to bytes.
    */
   async startReview({ ignoreIssues = false } = {}): Promise<void> {
-    const { path, session, buffer, changes, footer } = this.context;
-    const { codeEditor } = buffer;
-    if (!codeEditor || this.review || session.phase !== "editing" || session.isDeleted) return;
+    const { session, buffer, changes, footer } = this.context;
+    if (!buffer.codeEditor || this.review || session.phase !== "editing" || session.isDeleted) return;
     // `changes` is updated with a delay, so it may not reflect the last keystrokes yet.
     if (changes.isRefreshPending) changes.refresh();
     if (!changes.isDirty) return footer.showMessage("There are no changes to save.");
 
-    const { text } = codeEditor;
-    // An empty value had no syntax to detect.
-    if (codeEditor.syntax === "text" && !buffer.baseValue?.text) codeEditor.setSyntax(guessSyntax(path, text));
-    const canIgnoreIssues = ignoreIssues && changes.byteLength !== null;
-    const [issue = null] = canIgnoreIssues ? [] : await codeEditor.findIssues();
-    if (codeEditor.text !== text) return this.startReview();
-    footer.prompt = issue;
-    footer.showMessage("");
-    if (issue) return;
+    if (!(await this.checkSyntax({ ignoreIssues }))) return;
 
     // `remoteChange` announces a write by another client whose data has not been loaded yet. If loading it reveals a
     // conflict, `handleSessionChange` opens the review.
     if (session.remoteChange || session.conflict) await session.loadConflict();
     if (session.base && !session.conflict && !session.isDeleted) await this.showReview(session.base);
+  }
+
+  /** Parses the text. If it has an error, asks the user about it and returns false. */
+  private async checkSyntax({ ignoreIssues = false }): Promise<boolean> {
+    const { path, buffer, changes, footer } = this.context;
+    const codeEditor = buffer.codeEditor!;
+    const { text } = codeEditor;
+    // An empty value had no syntax to detect.
+    if (codeEditor.syntax === "text" && !buffer.baseValue?.text) codeEditor.setSyntax(guessSyntax(path, text));
+    changes.refresh();
+    const [issue = null] = ignoreIssues && changes.byteLength !== null ? [] : await codeEditor.findIssues();
+    if (codeEditor.text !== text) return this.checkSyntax({});
+    footer.prompt = issue;
+    footer.showMessage("");
+    return !issue;
   }
 
   async confirmSave(): Promise<void> {
@@ -100,8 +106,9 @@ export class SaveWorkflow {
   }
 
   /** Creates the znode again with the edited value, after another client has deleted it. */
-  async recreate(): Promise<void> {
+  async recreate({ ignoreIssues = false } = {}): Promise<void> {
     const { api, session, buffer } = this.context;
+    if (!buffer.codeEditor || !(await this.checkSyntax({ ignoreIssues }))) return;
     const value = buffer.editedValue && prepareForSaving(buffer.editedValue, createServerEncoder(api));
     const data = value && (await this.catchEncodeError(encodeValue(value)));
     if (data) await session.recreate(data);

@@ -94,7 +94,8 @@ function formatJsonText(text: string): FormatResult {
 
 /** Formats XML with the backend's XML decoder, which pretty-prints its input. */
 async function formatXml(text: string, api: ApiClient): Promise<FormatResult> {
-  if (text.includes("<!DOCTYPE")) return { error: "Its document type can make whitespace significant." };
+  if (text.includes("<!DOCTYPE"))
+    return { error: "In XML with a DOCTYPE, the whitespace between elements can be significant." };
   const { ok, value, error } = await api.request("POST", "/api/decode", {
     body: { data: { encoding: "text", value: text }, as: "xml" },
   });

@@ -1,5 +1,5 @@
 // Converts between UTF-8 bytes and editable text, so that the parts that were not edited keep their exact bytes.
-import { findDeclaredCharset, formatJson } from "../../format/content";
+import { formatJson } from "../../format/content";
 import { compactJson } from "./json";
 
 const BOM = "\ufeff";
@@ -16,10 +16,8 @@ export interface TextLayout {
   savesOnOneLine: boolean;
   /** The JSON before it was indented for editing. Compacting reuses its spacing. "" if there is no spacing to reuse. */
   originalLine: string;
-  /** The encoding in the stored XML declaration. It is "" for ASCII text, whose bytes fit any declaration. */
-  declaredCharset: string;
-  /** Whether the stored text is ASCII with `\uXXXX` escapes, as Java's `Properties.store` writes it. */
-  usesEscapes: boolean;
+  /** The text as it was decoded from the bytes, before any edit or indentation. */
+  storedText: string;
 }
 
 /** Decodes bytes, and detects their byte order mark and line ending. Returns null if they are not valid UTF-8. */
@@ -33,15 +31,13 @@ export function decodeText(bytes: Uint8Array): TextLayout | null {
   const bom = text.startsWith(BOM);
   // The pattern matches a "\r" or "\n" that is not part of "\r\n".
   const hasOnlyCrlf = text.includes("\r\n") && !/\r(?!\n)|(?<!\r)\n/.test(text);
-  const isAscii = text.length === bytes.length;
   return {
     text: bom ? text.slice(1) : text,
     bom,
     eol: hasOnlyCrlf ? "\r\n" : "\n",
     savesOnOneLine: false,
     originalLine: "",
-    declaredCharset: isAscii ? "" : findDeclaredCharset(text),
-    usesEscapes: isAscii && /\\u[0-9a-f]{4}/i.test(text.replaceAll("\\\\", "")),
+    storedText: text,
   };
 }
 
@@ -67,6 +63,10 @@ export function expandSingleLineJson(layout: TextLayout): TextLayout {
 /** Returns the text as it will be saved, or null if it must be compacted but is not valid JSON. */
 export function toStoredText(text: string, layout: TextLayout | null): string | null {
   return layout?.savesOnOneLine ? (compactJson(text, layout.originalLine).text ?? null) : text;
+}
+
+export function isAscii(text: string): boolean {
+  return !/[\u0080-\uffff]/.test(text);
 }
 
 /** Writes each character outside ASCII as an escape of Java's properties. A backslash before it has no effect there. */

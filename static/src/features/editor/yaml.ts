@@ -1,17 +1,20 @@
 // Validates and formats YAML. The parser is large, so this module is loaded on demand.
 import {
+  CST,
   type Document,
-  type ErrorCode,
+  isPair,
+  type Scalar,
   isAlias,
   isMap,
   isScalar,
+  isCollection,
+  Lexer,
   LineCounter,
   type Node,
   parseAllDocuments,
   visit,
   YAMLParseError,
 } from "yaml";
-import { CONTROL_CHARACTER } from "../../format/content";
 import { describeDuplicateKey, type FormatResult, type SyntaxIssue } from "./syntax";
 
 /** Longer text is not formatted, because that would block the page. */
@@ -19,12 +22,28 @@ const MAX_TEXT_LENGTH = 200_000;
 /** Protects against exponential alias expansion ("billion laughs"). */
 const MAX_ALIAS_COUNT = 1_000;
 
+/** Also reports what YAML 1.2 allows, but SnakeYAML rejects, because most readers of a znode are written in Java. */
 export function findYamlIssues(text: string): SyntaxIssue[] {
-  const control = text.search(CONTROL_CHARACTER); // This parser accepts them, but YAML and SnakeYAML do not.
+  const control = text.search(/(?![\t\n\r])[\p{Cc}\u2028\u2029]/u);
   if (control >= 0) return [{ from: control, to: control + 1, message: "YAML cannot contain a control character." }];
+  const tab = findSeparatingTab(text);
+  if (tab >= 0) return [{ from: tab, to: tab + 1, message: "Use spaces instead of this tab." }];
   return parseDocuments(text, "core")
     .flatMap(({ errors }) => errors)
     .map(({ pos: [from, to], message }) => ({ from, to: Math.max(to, from), message: stripLocation(message) }));
+}
+
+/** Returns the index of the first tab between tokens, or -1. A tab may follow an unquoted value. */
+function findSeparatingTab(text: string): number {
+  let index = 0;
+  let tokensSinceScalar = Infinity;
+  for (const token of text.includes("\t") ? new Lexer().lex(text) : []) {
+    // The lexer announces a scalar, a document and the end of a flow collection with a token that is not in the text.
+    tokensSinceScalar = token === CST.SCALAR ? 0 : tokensSinceScalar + 1;
+    if (tokensSinceScalar > 2 && /^ *\t[ \t]*$/.test(token)) return index + token.indexOf("\t");
+    if (![CST.SCALAR, CST.DOCUMENT, CST.FLOW_END].includes(token)) index += token.length;
+  }
+  return -1;
 }
 
 /** Formats YAML and keeps its comments. Returns an error if the result would not parse to the same values. */
@@ -72,28 +91,42 @@ function parseDocuments(text: string, schema: "core" | "failsafe"): Document[] {
     prettyErrors: true,
     uniqueKeys: false, // This check takes quadratic time: over a minute for 15,000 keys.
   });
-  for (const document of documents) if (!document.errors.length) reportKeysAndAliases(document);
+  for (const document of documents) if (!document.errors.length) reportNodeErrors(document, text);
   return documents;
 }
 
-/** Reports duplicate keys, and aliases without an earlier anchor. The parser finds those only when it builds values. */
-function reportKeysAndAliases(document: Document): void {
-  const anchors = new Set<string | undefined>();
-  const report = ({ range }: Node, code: ErrorCode, message: string) =>
-    document.errors.push(new YAMLParseError([range![0], range![1]], code, message));
+/** Reports the errors that the parser finds only when it builds values, or not at all. */
+function reportNodeErrors(document: Document, text: string): void {
+  const anchors = new Map<string | undefined, Node>();
+  const report = ({ range }: Node, message: string) =>
+    document.errors.push(new YAMLParseError([range![0], range![1]], "IMPOSSIBLE", message));
   visit(document, {
-    Node(_, node) {
+    Node(_, node, path) {
       if (isAlias(node) && !anchors.has(node.source))
-        report(node, "BAD_ALIAS", "This alias has no anchor. Put text that starts with * in quotes.");
-      anchors.add(node.anchor);
+        report(node, "This alias has no anchor. Put text that starts with * in quotes.");
+      anchors.set(node.anchor, node);
+      if (/[./*&:]/.test(node.anchor ?? "")) report(node, "Use only letters, digits, - and _ in an anchor.");
+      const parent = path.at(-1);
+      const target = isAlias(node) ? anchors.get(node.source) : node;
+      if (isPair(parent) && parent.value === node && String(parent.key) === "<<" && isScalar(target))
+        report(node, "Only mappings can be merged with <<.");
+      const isInFlow = path.some((ancestor) => isCollection(ancestor) && ancestor.flow);
+      const message = isScalar(node) && describeScalarError(node, text.slice(node.range![0], node.range![1]), isInFlow);
+      if (message) report(node, message);
       const seen = new Set();
       for (const { key } of isMap(node) ? node.items : []) {
         if (!isScalar(key) || key.value === "<<") continue;
-        if (seen.has(key.value)) report(key, "DUPLICATE_KEY", describeDuplicateKey(String(key.value)));
+        if (seen.has(key.value)) report(key, describeDuplicateKey(String(key.value)));
         seen.add(key.value);
       }
     },
   });
+}
+
+function describeScalarError({ tag, type }: Scalar, source: string, isInFlow: boolean): string {
+  if (tag?.startsWith("!") && !source) return "This is a tag without a value. Put text that starts with ! in quotes.";
+  if (type === "PLAIN" && isInFlow && source.includes("?")) return "Inside [] or {}, put text with ? in quotes.";
+  return type === "QUOTE_DOUBLE" && source.replaceAll("\\\\", "").includes("\\/") ? "Write / without a backslash." : "";
 }
 
 /** Serializes documents for comparison, including the order of keys. */

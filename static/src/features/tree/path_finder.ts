@@ -75,6 +75,8 @@ export class PathFinder extends Observable {
   /** The progress or error to show, or "" if there is none. */
   message = "";
   hasFailed = false;
+  /** Whether `goTo` is running. Only the user may interrupt it: the tree also scrolls when search results move it. */
+  isGoingToPath = false;
   private lookup = new AbortController();
   private readonly waiter: TopicWaiter;
 
@@ -86,14 +88,16 @@ export class PathFinder extends Observable {
     this.waiter = new TopicWaiter(topics);
   }
 
-  /** Whether `goTo` is running. Only the user may interrupt it: the tree also scrolls when search results move it. */
-  get isGoingToPath(): boolean {
-    return this.message !== "" && !this.hasFailed;
-  }
-
   /** Selects the path that the user entered and returns true. On failure, sets `message` and returns false. */
   async goTo(path: string): Promise<boolean> {
     const signal = this.reset();
+    this.isGoingToPath = true;
+    const wasFound = await this.selectPath(path, signal);
+    if (!signal.aborted) this.isGoingToPath = false;
+    return wasFound;
+  }
+
+  private async selectPath(path: string, signal: AbortSignal): Promise<boolean> {
     const error = getPathError(path);
     if (error) return this.fail(error);
     this.setMessage(`Looking up ${escapeInvisible(path)}`);
@@ -131,6 +135,7 @@ export class PathFinder extends Observable {
   reset(): AbortSignal {
     if (this.message) this.setMessage("");
     this.lookup.abort();
+    this.isGoingToPath = false;
     this.lookup = new AbortController();
     return this.lookup.signal;
   }

@@ -208,7 +208,7 @@ export class InspectedAcl extends Observable {
     if (path !== this.path || this.isStale) void this.load(path, nowMs);
   }
 
-  /** Reloads the ACL if `revision` has changed. It sums up what the page knows about the ACL from other sources. */
+  /** Reloads the ACL if `revision` has changed. It consists of the znode's ACL version and the jobs that have ended. */
   setRevision(revision: string): void {
     if (revision !== this.revision) this.invalidate();
     this.revision = revision;

@@ -66,12 +66,7 @@ export class CreateDialog extends Dialog {
   private readonly form = new FormController<WriteResult>(this, {
     describe: () => `Create ${truncateName(this.path)}`,
     isValid: () => this.isValid,
-    send: async () => {
-      const request = this.buildRequest();
-      const data = await this.data.prepare();
-      if (!data.ok) return data;
-      return this.services.api.request("POST", "/api/znodes", { body: { ...request, data: data.value } });
-    },
+    send: () => this.create({}),
     onSuccess: (result) => this.handleCreated(result.path ?? this.path),
   });
 
@@ -134,8 +129,9 @@ export class CreateDialog extends Dialog {
       html`${pathHeading("Create a child of", parentPath)}
       ${isParentDeleted ? note("unknown", html`${renderZnodePath(parentPath)} has been deleted.`) : nothing}
       ${this.renderNameField()} ${this.renderParentsCheckbox()} ${renderWriteWarning(this.view, this.path)}
-      ${this.data.render()} ${this.renderFoldedOptions()}`,
-      { label: this.data.syntaxWarning ? "Create anyway" : "Create" },
+      ${this.data.render(() => void this.form.submit(() => this.create({ ignoreIssues: true })))}
+      ${this.renderFoldedOptions()}`,
+      { label: "Create" },
     );
   }
 
@@ -238,6 +234,14 @@ export class CreateDialog extends Dialog {
     // ZooKeeper has no sequential containers.
     if (mode === "container") this.isSequential = false;
   };
+
+  private async create(options: { ignoreIssues?: boolean }) {
+    const request = this.buildRequest();
+    const data = await this.data.prepare(options);
+    return data.ok
+      ? this.services.api.request("POST", "/api/znodes", { body: { ...request, data: data.value } })
+      : data;
+  }
 
   private buildRequest(): CreateRequest {
     const { mode, ttlMs } = this;

@@ -3,7 +3,7 @@ import { Task } from "@lit/task";
 import { html, nothing, type ReactiveController, type TemplateResult } from "lit";
 import { LARGER_VALUE_ADVICE, MAX_DATA_BYTES, type Outcome } from "../../api/client";
 import { toBase64 } from "../../format/bytes";
-import { findDeclaredCharset, guessSyntax, isUtf8OrUndeclared } from "../../format/content";
+import { findDeclaredCharset, guessSyntax } from "../../format/content";
 import { escapeInvisible } from "../../format/names";
 import { formatCount, pluralize } from "../../format/numbers";
 import type { AppComponent } from "../../ui/app_component";
@@ -109,7 +109,7 @@ const LARGE_DATA_BYTES = 500_000;
 /** The field for the data of a new znode. */
 export class DataField implements ReactiveController {
   input = new DataInput();
-  /** The first syntax error, or "". It is only a warning, because ZooKeeper accepts any bytes. */
+  /** The first syntax error, or "". The user can insist, because ZooKeeper accepts any bytes. */
   syntaxWarning = "";
   private editor: FieldEditor | null = null;
   private readonly editorClass;
@@ -128,18 +128,18 @@ export class DataField implements ReactiveController {
     return guessSyntax(this.getName(), text);
   }
 
-  /**
-   * Returns the data for the request, in the encoding that it declares. Fails if the text has a syntax error that has
-   * not been shown yet.
-   */
-  async prepare(): Promise<Outcome<DataInput["requestData"]>> {
+  /** Returns the data for the request, in the encoding that it declares. Fails on a syntax error, unless it is ignored. */
+  async prepare({ ignoreIssues = false }): Promise<Outcome<DataInput["requestData"]>> {
+    // Enter can come before the editor has loaded.
+    await this.editorClass.taskComplete.catch(() => {});
+    await this.host.updateComplete;
     const { input, editor } = this;
-    if (editor && !this.syntaxWarning) {
+    if (editor && !ignoreIssues) {
       editor.setSyntax(this.syntax);
       this.showIssues(await editor.findIssues());
       if (this.syntaxWarning) return { ok: false, error: null, value: {} };
     }
-    if (input.format !== "text" || isUtf8OrUndeclared(findDeclaredCharset(input.text)))
+    if (input.format !== "text" || !findDeclaredCharset(input.text))
       return { ok: true, error: null, value: input.requestData };
     const body = { text: input.text, as: "xml" } as const;
     const outcome = await this.host.services.api.request("POST", "/api/encode", { body });
@@ -173,7 +173,7 @@ export class DataField implements ReactiveController {
     this.editor = null;
   }
 
-  render(): TemplateResult {
+  render(createAnyway: () => void): TemplateResult {
     const { format, size } = this.input;
     const isFile = format === "file";
     const loadError = this.editorClass.error ? "The editor could not be loaded. Reload the page." : "";
@@ -184,6 +184,7 @@ export class DataField implements ReactiveController {
       <div class="payload-editor" ?hidden=${isFile}></div>
       ${isFile ? this.renderFileInput() : nothing}
       <p class="field-message" aria-live="polite" data-invalid=${error !== ""}>${error || hint}</p>
+      ${this.syntaxWarning && !this.input.error ? html`<button type="button" class="link" @click=${createAnyway}>Create anyway</button>` : nothing}
     </fieldset>`;
   }
 

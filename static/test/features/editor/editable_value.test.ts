@@ -12,8 +12,7 @@ const bomAndCrlf = {
   eol: "\r\n" as const,
   savesOnOneLine: false,
   originalLine: "",
-  declaredCharset: "",
-  usesEscapes: false,
+  storedText: "a",
 };
 
 describe("a value", () => {

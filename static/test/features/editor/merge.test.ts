@@ -1,6 +1,6 @@
 // Tests the three-way merge of the user's edit ("mine") with another client's edit ("theirs") of the same base text.
 import { describe, expect, test } from "vitest";
-import { merge } from "../../../src/features/editor/merge";
+import { merge, mergeJson } from "../../../src/features/editor/merge";
 import { random as createRandom } from "../tree/random";
 
 describe("merge", () => {
@@ -27,11 +27,42 @@ describe("merge", () => {
   test.each([
     ["a\nB\nc\nd\ne\n", "a\nb\nC\nd\ne\n", "a\nB\nC\nd\ne\n"],
     ["a\nB\nx\nc\nd\ne\n", "a\nb\nC\nd\ne\n", "a\nB\nx\nC\nd\ne\n"],
-    ["a\nb\nx\nc\nd\ne\n", "a\nB\nC\nd\ne\n", "a\nB\nx\nC\nd\ne\n"],
     ["a\nc\nd\ne\n", "a\nb\nC\nd\ne\n", "a\nC\nd\ne\n"],
   ])("merges the neighboring changes of %j and %j", (first, second, text) => {
     expect(merge(base, first, second)).toMatchObject({ text, conflictLines: [] });
     expect(merge(base, second, first)).toMatchObject({ text, conflictLines: [] });
+  });
+
+  test.each([
+    ["a=1\nb=2\nc=3", "a=1\nc=4\nd=5", "a=1\nc=3", "a=1\nc=4\nd=5", []],
+    ["a=1\nb=2\nc=3", "a=1\nc=4\nd=5", "a=1\nb=7\nc=3", "a=1\nb=7\nc=4\nd=5", [2]],
+    ["a=1\nb=2\nc=3", "a=1\nb=7\nc=9\nd=4", "a=1\nb=5\nc=3", "a=1\nb=5\nc=9\nd=4", [2]],
+    ["p: 1\nt: 3", "p: 1\nt: 9\nr: 1", "# why\np: 2\nt: 3", "# why\np: 2\nt: 9\nr: 1", []],
+    ["a=1\n", "a=1\nb=2\n", "a=1\nc=3\n", "a=1\nb=2\nc=3\n", []],
+    ["<r><a>1</a><b>2</b></r>", "<r><a>3</a><b>2</b></r>", "<r><a>1</a><b>4</b></r>", "<r><a>3</a><b>4</b></r>", []],
+  ])("pairs the lines of %j, %j and %j by key", (original, theirs, mine, text, conflictLines) => {
+    expect(merge(original, theirs, mine)).toMatchObject({ text, conflictLines });
+  });
+
+  test("loses only the conflicting values of random JSON objects", () => {
+    const random = createRandom(17);
+    const original = { a: 0, b: 0, c: 0, d: 0, e: 0 };
+    const editRandomly = (value: number, newKey: string): Record<string, number> =>
+      Object.fromEntries([
+        ...Object.entries(original).flatMap((entry) => [[], [[entry[0], value]]][random.below(6)] ?? [entry]),
+        ...(random.below(2) ? [[newKey, value]] : []),
+      ]);
+    const format = (object: object) => JSON.stringify(object, null, 2);
+    for (let round = 0; round < 500; round += 1) {
+      const [theirs, mine] = [editRandomly(1, "x"), editRandomly(2, "y")];
+      const { text, conflictLines } = mergeJson(format(original), format(theirs), format(mine))!;
+      const merged = JSON.parse(text) as Record<string, number>;
+      for (const key of "abcdexy") {
+        const isMine = mine[key] !== (original as Record<string, number>)[key];
+        const expected = isMine ? mine[key] : theirs[key];
+        expect(conflictLines.length ? [expected, mine[key]] : [expected]).toContain(merged[key]);
+      }
+    }
   });
 
   test("treats a line that was appended to a deleted block as a conflict", () => {

@@ -78,13 +78,27 @@ describe("createReview", () => {
   test("keeps the user's lines in a conflict, and reports where the conflict starts", async () => {
     // The other client changed lines 1 and 2, and the user changed line 2.
     const result = await review({
-      original: "a\r\nb\r\nc",
-      theirs: "A\r\nB\r\nc",
-      edit: (text) => text.replace("b", "mine"),
+      original: "a=1\r\nb=2\r\nc",
+      theirs: "a=3\r\nb=4\r\nc",
+      edit: (text) => text.replace("2", "mine"),
       decoded: decodedAsText,
     });
     expect(result.conflictLines).toEqual([2]);
-    expect(toText(result.data)).toBe("A\r\nmine\r\nc");
+    expect(toText(result.data)).toBe("a=3\r\nb=mine\r\nc");
+  });
+
+  test("keeps CRLF if another client appends a line with LF", async () => {
+    const original = "a=1\r\nb=10\r\n";
+    const edit = (text: string) => text.replace("10", "25");
+    const result = await review({ original, theirs: `${original}d=4\n`, edit, decoded: decodedAsText });
+    expect([result.conflictLines, toText(result.data)]).toEqual([[], "a=1\r\nb=25\r\nd=4\n"]);
+  });
+
+  test("does not blame the merge for an error that was there before", async () => {
+    const original = "a=1\na=2\nb=3\n";
+    const decoded = decodedAs(["properties"], "properties");
+    const result = await review({ original, theirs: `z=0\n${original}`, edit: (text) => `${text}c=4\n`, decoded });
+    expect(result).toMatchObject({ isMerged: true, issue: null });
   });
 
   test("preserves mixed line endings", async () => {
@@ -136,7 +150,8 @@ describe("createReview", () => {
     ["city=K\\u00f6ln\nx=", "properties", "\\u00fc"],
     ["city=Köln\\u00f6\nx=", "properties", "ü"],
     ["dir=C:\\\\u00f6\nx=", "properties", "ü"],
-    ["city: K\\u00f6ln\nx: ", "yaml", "ü"],
+    ["city: K\\u00f6ln\nx: ", "yaml", "\\u00fc"],
+    ['city: "K\\u00f6ln"\nx: ', "yaml", "ü"],
   ])("saves a letter after %j in %s as %j", async (original, format, saved) => {
     const result = await review({ original, edit: (text) => `${text}ü`, decoded: decodedAs([format], format) });
     expect(toText(result.data)).toBe(original + saved);

@@ -490,7 +490,8 @@ def test_set_warns_of_another_encoding_and_of_broken_syntax(cli: Client, zk: Kaz
     zk.create("/counter", (8080).to_bytes(4))
     result = cli.run("set /counter 9090 --dry-run")
     assert (
-        b"4 bytes of binary number, then 4 bytes of text.)\n-00 00 1F 90\n+39 30 39 30" in result.stdout + result.stderr
+        b"4 bytes of 32-bit binary number, then 4 bytes of text.)\n-00 00 1F 90\n+39 30 39 30"
+        in result.stdout + result.stderr
     )
     zk.create("/hosts", b"hosts: a")
-    assert b"Invalid YAML" in cli.run("set /hosts 'hosts: *.example.com' --dry-run").stderr
+    assert b"invalid YAML" in cli.run("set /hosts 'hosts: *.example.com' --dry-run").stderr

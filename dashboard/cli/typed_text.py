@@ -1,0 +1,139 @@
+"""Encode and check a value that was typed in a terminal, by the same rules as the dashboard's editor."""
+
+import json
+import re
+from collections import Counter, deque
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from xml.parsers import expat
+
+import click
+
+from dashboard.decoding.declarations import find_declared_codec
+
+# PyYAML's own parser agrees with SnakeYAML, which was ported from it. It needs about a second for this much text.
+MAX_PYTHON_YAML_LENGTH = 100_000
+
+_ESCAPED_PROPERTY = re.compile(rb"^[\w.$/\[\]-]+(?:[ \t]*=.*?(?<!\\)(?:\\\\)*|[: ][\w ]*)\\u[0-9a-f]{4}", re.I | re.M)
+_PROPERTY = re.compile(r"^[ \t]*(?:[#!].*|((?:\\.|[^\s=:\\])+)((?:\\\r?[\s\S]|.)*))", re.MULTILINE)
+
+
+def decode_stored(data: bytes) -> str | None:
+    """Return a value as text, or None if it is neither UTF-8 nor XML in the encoding that it declares."""
+    for codec in (_find_codec(data, data), "utf-8"):
+        with suppress(UnicodeError):
+            if (text := data.decode(codec)).encode(codec) == data:
+                return text
+    return None
+
+
+def encode_typed(typed: bytes, stored: bytes = b"") -> bytes:
+    """Convert UTF-8 from a terminal to what the readers of ``stored`` expect. Other bytes stay as they are.
+
+    Raises:
+        click.ClickException: The text has a character that its declared encoding lacks.
+    """
+    try:
+        text = typed.decode()
+    except UnicodeDecodeError:
+        return typed
+    if typed == stored:
+        return typed
+    if stored.isascii() and _ESCAPED_PROPERTY.search(stored):
+        return re.sub(r"\\\\|\\?([^\x00-\x7f])", _escape_character, text).encode()
+    try:
+        return text.encode(_find_codec(typed, stored))
+    except UnicodeEncodeError as error:
+        line = text.count("\n", 0, error.start) + 1
+        raise click.ClickException(
+            f"The character {text[error.start]!r} in line {line} is not in the encoding of the XML declaration. "
+            "Nothing was changed. Use another character, or declare UTF-8."
+        ) from None
+
+
+def _find_codec(data: bytes, stored: bytes) -> str:
+    codec = find_declared_codec(data) or "utf-8"
+    # .NET declares UTF-16 for any XML that it writes to a string.
+    return "utf-8" if codec.startswith("utf-16") and codec == find_declared_codec(stored) else codec
+
+
+def _escape_character(match: re.Match[str]) -> str:
+    return "\\u" + match[1].encode("utf-16-be").hex(" ", 2).replace(" ", "\\u") if match[1] else match[0]
+
+
+def find_syntax_warning(path: str, text: str, stored_format: str = "") -> str:
+    """Describe the first syntax error, or return ''. ``stored_format`` is the decoder of the value that is replaced."""
+    text = text.removeprefix("\ufeff")
+    extension = path.rpartition(".")[2].replace("yml", "yaml")
+    guess = {"{": "json", "<": "xml"}.get(text.lstrip()[:1], "yaml" if re.match(r"(?:---|-|[\w.-]+:)\s", text) else "")
+    syntax = next((name for name in (extension, stored_format, guess) if name in _PARSERS), "")
+    if not syntax or not text.strip():
+        return ""
+    label, parse = _PARSERS[syntax]
+    try:
+        parse(text)
+    except (ValueError, RecursionError, expat.ExpatError) as error:
+        return f"This is invalid {label}: {error}."
+    return ""
+
+
+def _check_unique(keys: Iterable[object]) -> None:
+    for key, count in Counter(keys).items():
+        if count > 1:
+            raise ValueError(f"the key {key!r} appears twice")
+
+
+def _parse_json(text: str) -> None:
+    def reject(name: str) -> None:
+        raise ValueError(f"{name} is not a JSON value")
+
+    def check_keys(pairs: list[tuple[str, object]]) -> None:
+        _check_unique(key for key, _ in pairs)
+
+    json.loads(text, parse_int=str, parse_constant=reject, object_pairs_hook=check_keys)
+
+
+def _parse_xml(text: str) -> None:
+    if re.match(r"<\?xml[^>]*\sencoding", text) and not find_declared_codec(text.encode()):
+        raise ValueError("its encoding is unknown")
+    expat.ParserCreate("utf-8").Parse(text.encode(), True)
+
+
+def _parse_yaml(text: str) -> None:
+    import yaml  # Most commands do not need it, and would start more slowly.
+
+    try:
+        if len(text) > MAX_PYTHON_YAML_LENGTH:
+            deque(yaml.parse(text, yaml.CSafeLoader), maxlen=0)
+            return
+        pending = list(yaml.compose_all(text, yaml.SafeLoader))
+    except yaml.MarkedYAMLError as error:
+        line = f", line {error.problem_mark.line + 1}" if error.problem_mark else ""
+        raise ValueError(f"{error.problem}{line}") from None
+    except yaml.YAMLError:
+        raise ValueError("it has a control character") from None
+    seen = set()  # An alias repeats a node.
+    while pending:
+        if (node := pending.pop()) in seen:
+            continue
+        seen.add(node)
+        if isinstance(node, yaml.MappingNode):
+            _check_unique(key.value for key, _ in node.value if isinstance(key, yaml.ScalarNode) and key.value != "<<")
+            pending += [value for _, value in node.value]
+        elif isinstance(node, yaml.SequenceNode):
+            pending += node.value
+
+
+def _parse_properties(text: str) -> None:
+    properties = [match for match in _PROPERTY.finditer(text) if match[1]]
+    _check_unique(match[1] for match in properties)
+    if any(re.search(r"\\u(?![0-9A-Fa-f]{4})", match[0].replace("\\\\", "")) for match in properties):
+        raise ValueError("\\u needs four hex digits")
+
+
+_PARSERS: dict[str, tuple[str, Callable[[str], None]]] = {
+    "json": ("JSON", _parse_json),
+    "xml": ("XML", _parse_xml),
+    "yaml": ("YAML", _parse_yaml),
+    "properties": ("Java properties", _parse_properties),
+}
