@@ -121,7 +121,6 @@ async def decode_batch(request: ApiRequest, body: DecodeBatchRequest) -> Decoded
 async def encode(request: ApiRequest, body: EncodeRequest) -> Encoded:
     encoding = next((candidate for candidate in ENCODINGS if candidate.name == body.encoding), None)
     declared_codec = find_declared_codec(body.text.encode(errors="replace")) if body.encoding == "xml" else None
-    label = encoding.label if encoding else "the encoding of its XML declaration"
     try:
         return Encoded(body.text.encode(encoding.codec if encoding else declared_codec or ""))
     except LookupError:
@@ -130,10 +129,13 @@ async def encode(request: ApiRequest, body: EncodeRequest) -> Encoded:
     except UnicodeEncodeError as error:
         line = body.text.count("\n", 0, error.start) + 1
         column = error.start - body.text.rfind("\n", 0, error.start)
-        message = f"The character at line {line}, column {column} cannot be encoded in {label}."
-        raise RequestError(
-            errors.make_error("bad-request", message, "Use another character, or save the text as UTF-8.")
-        ) from None
+        character = body.text[error.start]
+        label = encoding.label if encoding else f"the declared encoding, {(declared_codec or '').upper()}"
+        message = f"The character {character!r} at line {line}, column {column} cannot be encoded in {label}."
+        hint = "Use another character, or save the text as UTF-8."
+        if not encoding:
+            hint = f'Write &#{ord(character)}; instead, or change the declaration to encoding="UTF-8".'
+        raise RequestError(errors.make_error("bad-request", message, hint)) from None
 
 
 @router.get("/decoders", summary="List decoders")

@@ -183,7 +183,10 @@ def diff_decoded(old: bytes, new: bytes, sides: Sequence[Json], decoder: str) ->
     if decoder == "text":  # The decoder would cut off the end of a large value.
         old_text, new_text = (decode_stored(data) or data.decode(errors="backslashreplace") for data in (old, new))
     else:
-        old_text, new_text = map(format_decoded, sides)
+        # Below a number, its decoder lists other readings, which are not lines of the value.
+        old_text, new_text = (
+            side["text"].partition("\n")[0] if side["decoder"] == "number" else format_decoded(side) for side in sides
+        )
     if decoder == "auto" and any(side["text"] is None for side in sides):
         # Show both values in one form. Text in an unknown encoding, such as Latin-1, still has lines.
         if _CONTROL_BYTES.search(old + new):

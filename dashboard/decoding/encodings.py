@@ -1,12 +1,13 @@
 """Decoders that transcode text from other encodings to UTF-8.
 
-An encoding is detected automatically only from a byte order mark or an XML declaration. Otherwise, the user must choose
-the encoding. `guess_encoding` only makes a suggestion, because its guesses are often wrong for short texts.
+An encoding is detected automatically only from a byte order mark, from an XML declaration, or in Java properties.
+Otherwise, the user must choose it. `guess_encoding` only makes a suggestion, because it is often wrong for short texts.
 """
 
 from __future__ import annotations
 
 import codecs
+import re
 
 from charset_normalizer import from_bytes
 
@@ -16,8 +17,10 @@ from dashboard.decoding.interface import (
     DecodeError,
     Result,
     decode_printable,
+    decode_utf8,
     trim_partial_character,
 )
+from dashboard.decoding.text import Properties
 
 
 class Encoding:
@@ -56,6 +59,19 @@ class Encoding:
         return Bytes(trim_partial_character(encoded[:limit]), truncated=len(encoded) > limit, warning=warning)
 
 
+class Latin1(Encoding):
+    """The encoding in which Java's ``Properties.load`` reads bytes."""
+
+    def detect(self, data: bytes, path: str) -> float:
+        # Other alphabets, as in GBK or Windows-1251, have runs of bytes outside ASCII.
+        is_western = decode_utf8(data) is None and not re.search(
+            rb"[\x80-\x9f]|[\xa0-\xff]{3}|[\xa0-\xbf][\xa0-\xff]", data
+        )
+        return super().detect(data, path) or (
+            Properties().detect(data.decode("latin_1").encode(), path) if is_western else 0
+        )
+
+
 ENCODINGS = (
     Encoding("utf-16le", "UTF-16 (little-endian)", "utf-16-le", bom=codecs.BOM_UTF16_LE),
     Encoding("utf-16be", "UTF-16 (big-endian)", "utf-16-be", bom=codecs.BOM_UTF16_BE),
@@ -69,7 +85,7 @@ ENCODINGS = (
     Encoding("koi8-r", "KOI8-R (Cyrillic)", "koi8_r"),
     Encoding("windows-1250", "Windows-1250 (Central European)", "cp1250"),
     Encoding("windows-1252", "Windows-1252 (Western)", "cp1252"),
-    Encoding("latin1", "Latin-1 (Western)", "latin_1"),
+    Latin1("latin1", "Latin-1 (Western)", "latin_1"),
 )
 
 # UTF-16 is not guessed, because almost any bytes are valid in it.

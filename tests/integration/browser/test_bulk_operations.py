@@ -164,3 +164,4 @@ def test_filters_match_the_shown_name(operator: Page, client: KazooClient) -> No
     press_button(operator, "Delete only some children")
     operator.tab.keyboard.type("*10.1.3.42:20880/*\n")
     expect(dialog(operator)).to_contain_text("1 znode would be deleted.")
+    expect(dialog(operator).locator(".report")).to_contain_text("dubbo://10.1.3.42:20880/org.Shop")

@@ -167,6 +167,23 @@ def test_save_and_its_undo_keep_the_changes_of_another_client(operator: Page, cl
     assert client.get(path)[0] == b"host: db2\npool: 10\ntimeout: 99\n"
 
 
+def test_conflict_needs_a_choice_and_keeps_the_other_edits(operator: Page, client: KazooClient) -> None:
+    path = client.create(f"{ROOT_PATH}/chosen", b"host: db1\npool: 10\n")
+    dialog = open_editor(operator, path)
+    replace_text(operator, "host: db9\npool: 25\n")
+    client.set(path, b"host: db1\npool: 11\n")
+    expect(dialog).to_contain_text("Changed to version 1")
+    button(dialog, "Review").click()
+    button(dialog, "Save my changes").hover()
+    operator.tab.mouse.down(click_count=2)  # The second half of a double click on Review.
+    operator.tab.mouse.up(click_count=2)
+    button(dialog, "Use version 1 there").click()
+    review_and_save(dialog)
+    expect(dialog).to_have_count(0)
+    client.sync(path)
+    assert client.get(path)[0] == b"host: db9\npool: 11\n"
+
+
 @pytest.mark.parametrize(
     ("stored", "typed", "syntax"),
     [
@@ -188,11 +205,15 @@ def test_text_is_parsed_when_it_is_saved(
     client.delete(path)
     button(dialog, "Re-create znode").click()
     expect(dialog).to_contain_text(f"Syntax error in {syntax}.")
+    button(dialog, "Save anyway").click()
+    expect(dialog).to_have_count(0)
+    client.sync(ROOT_PATH)
+    assert client.get(path)[0] == typed.encode()
 
 
 def test_new_znode_with_a_syntax_error_needs_its_own_button(operator: Page, client: KazooClient) -> None:
     operator.open(znode_url(ROOT_PATH)).button("New").first.click()
-    operator.tab.get_by_label("Name").fill("broken")
+    operator.tab.get_by_role("textbox", name="Name").fill("broken")
     operator.find("dialog .cm-content").fill("- *.example.com")
     for _ in range(2):
         operator.find("dialog [type=submit]").click()
@@ -284,7 +305,7 @@ def test_selected_encoding_is_used_to_read_and_save(operator: Page, client: Kazo
     type_at_end(operator, "😀")
     operator.expected_errors = {"400"}
     button(dialog, "Review").click()
-    expect(dialog).to_contain_text("Cannot save: The character at line 2, column 1 cannot be encoded in GBK.")
+    expect(dialog).to_contain_text("Cannot save: The character '😀' at line 2, column 1 cannot be encoded in GBK.")
     operator.tab.keyboard.press("Backspace")
     type_at_end(operator, "上海")
     review_and_save(dialog)

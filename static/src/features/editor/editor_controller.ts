@@ -170,6 +170,10 @@ export class EditorController implements ReactiveController {
     return !this.restoredDraft && this.text === this.earlierText;
   }
 
+  get isUndo(): boolean {
+    return this.isUnmodifiedRevert && this.session.base === this.earlierValue?.undoneSave;
+  }
+
   /** Handles Escape and Cancel, which go back one step. */
   cancel(): void {
     const { session, footer, saveWorkflow } = this;

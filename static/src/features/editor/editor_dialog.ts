@@ -159,8 +159,11 @@ export class EditorDialog extends Dialog {
 function renderEditorHeader(editor: EditorController): TemplateResult {
   const { path, codeEditor, metadata } = editor;
   const isReviewing = editor.saveWorkflow.review !== null;
+  const verb = isReviewing ? "Save" : "Edit";
   return html`<header class="edit-head">
-    <h2 id="edit-title">${isReviewing ? "Save" : "Edit"} <bdi class="edit-path">${renderEscaped(path)}</bdi></h2>
+    <h2 id="edit-title">
+      ${editor.isUndo ? "Undo the save of" : verb} <bdi class="edit-path">${renderEscaped(path)}</bdi>
+    </h2>
     <p class="edit-summary">${summarize(editor)}</p>
     ${codeEditor && metadata && !isReviewing ? renderToolbar(editor, codeEditor.syntax, metadata) : nothing}
   </header>`;
@@ -171,6 +174,8 @@ function summarize(editor: EditorController): string {
   const { session, metadata } = editor;
   const { base, conflict } = session;
   if (!base || !metadata) return "";
+  if (editor.isUndo)
+    return `This takes back version ${base.version}. The znode is at version ${(conflict ?? base).version}.`;
   if (conflict) return summarizeConflict(conflict, base);
   return [`Version ${base.version}`, ...describeValue(editor, metadata)].join(" · ");
 }

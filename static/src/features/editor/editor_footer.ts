@@ -62,9 +62,7 @@ function renderClosePrompt(editor: EditorController): TemplateResult {
 }
 
 function renderSyntaxPrompt(editor: EditorController, codeEditor: CodeEditor, issue: LocatedIssue): TemplateResult {
-  // Invalid hex cannot be converted to bytes. Invalid JSON cannot be joined into one line, so "Save anyway" appears
-  // only after the user has cleared the toolbar's "Save on one line" checkbox.
-  const canSaveAnyway = editor.changes.byteLength !== null;
+  const canSaveAnyway = codeEditor.syntax !== "hex"; // Invalid hex cannot be converted to bytes.
   const nextStep = editor.session.isDeleted ? "recreate" : "startReview";
   const saveAnyway = () => void editor.saveWorkflow[nextStep]({ ignoreIssues: true });
   const goToError = (): void => {
@@ -74,7 +72,6 @@ function renderSyntaxPrompt(editor: EditorController, codeEditor: CodeEditor, is
   return html`<p class="edit-status" role="alert">
       <b>Syntax error in ${SYNTAX_LABELS[codeEditor.syntax]}.</b>
       ${formatPosition(issue)}: ${issue.message}
-      ${editor.savesOnOneLine && !canSaveAnyway ? "To save it anyway, clear “Save on one line”." : nothing}
     </p>
     <div class="button-row">
       ${canSaveAnyway ? renderButton("danger", "Save anyway", saveAnyway) : nothing}
@@ -104,7 +101,7 @@ function renderReview(editor: EditorController, review: Review): TemplateResult 
     <div class="button-row edit-choices">
       ${isUnmodifiedRevert ? quietButton(html`Cancel ${ESCAPE_KEY}`, () => editor.cancel()) : nothing}
       ${quietButton(isUnmodifiedRevert ? "Edit" : html`Resume editing ${ESCAPE_KEY}`, () => saveWorkflow.resumeEditing())}
-      ${session.conflict ? quietButton(`Use version ${version}`, () => saveWorkflow.useTheirVersion()) : nothing}
+      ${session.conflict ? quietButton(`Use version ${version}${review.yielded ? " there" : ""}`, () => saveWorkflow.useTheirVersion()) : nothing}
       <button
         type="button"
         class=${needsChoice ? "btn-danger" : "btn-main"}

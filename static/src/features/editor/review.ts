@@ -19,6 +19,8 @@ export interface Review extends DiffTexts {
   theirs: EditableValue;
   /** The value that would be saved. */
   mine: EditableValue;
+  /** If lines conflict, the merged value in which the other client's lines win. */
+  yielded: EditableValue | null;
   /** The encoded bytes of `mine`. */
   data: Uint8Array;
   /** Whether `mine` includes concurrent changes by another client. */
@@ -58,6 +60,7 @@ export async function createReview(
     theirs,
     mine,
     data,
+    yielded: merged?.conflictLines.length ? (mergeValues(base!, theirs, edited, "theirs")?.value ?? null) : null,
     isMerged: merged !== null,
     conflictLines: merged?.conflictLines ?? [],
     incomingLines: merged?.incomingLines ?? [],
@@ -78,13 +81,18 @@ async function findNewIssue(merged: EditableValue, sides: readonly EditableValue
  * Performs a three-way merge of a znode's value. Both the user (`mine`) and another client (`theirs`) have changed
  * `base`. Returns null if a value is binary, if the merge times out, or if its result cannot be saved.
  */
-function mergeValues(base: EditableValue, theirs: EditableValue, mine: EditableValue): MergedValue | null {
+function mergeValues(
+  base: EditableValue,
+  theirs: EditableValue,
+  mine: EditableValue,
+  winner: "mine" | "theirs" = "mine",
+): MergedValue | null {
   const convertedTheirs = convertSyntax(theirs, mine.syntax);
   const convertedBase = convertSyntax(base, mine.syntax);
   // Only text has a `layout`, which records details such as its line endings.
   if (!convertedTheirs?.layout || !convertedBase?.layout || !mine.layout) return null;
   // If a side has mixed line endings, they count as content. Otherwise, the result gets those of the other client.
-  const sides = [convertedBase, convertedTheirs, mine];
+  const sides = winner === "mine" ? [convertedBase, convertedTheirs, mine] : [convertedBase, mine, convertedTheirs];
   const normalized = sides.map(({ text, layout }) => normalizeEol(text, layout!));
   const isMixed = normalized.some((text) => text.includes("\r"));
   const texts = (isMixed ? sides.map(({ text }) => text) : normalized) as [string, string, string];

@@ -62,7 +62,9 @@ export class SaveWorkflow {
     // An empty value had no syntax to detect.
     if (codeEditor.syntax === "text" && !buffer.baseValue?.text) codeEditor.setSyntax(guessSyntax(path, text));
     changes.refresh();
-    const [issue = null] = ignoreIssues && changes.byteLength !== null ? [] : await codeEditor.findIssues();
+    // Invalid JSON cannot be joined into one line, so it is saved as it was typed.
+    if (ignoreIssues && changes.byteLength === null) buffer.setSavesOnOneLine(false);
+    const [issue = null] = ignoreIssues ? [] : await codeEditor.findIssues();
     if (codeEditor.text !== text) return this.checkSyntax({});
     footer.prompt = issue;
     footer.showMessage("");
@@ -75,17 +77,17 @@ export class SaveWorkflow {
     await this.context.session.save(review.data);
   }
 
-  /** Replaces the user's edits with the other client's conflicting version. */
+  /** Replaces the user's conflicting edits with the other client's. If nothing conflicts, replaces all of them. */
   useTheirVersion(): void {
     const { review } = this;
     const { session, buffer } = this.context;
     if (!review) return;
     const conflict = session.acknowledgeConflict();
     if (!conflict) return;
-    buffer.replaceValue(review.theirs);
+    buffer.replaceValue(review.yielded ?? review.theirs);
     this.closeReview({
       baseValue: review.theirs,
-      message: `Loaded version ${conflict.version}. Undo restores your edits.`,
+      message: `Took the changes of version ${conflict.version}. Undo restores your edits.`,
     });
   }
 

@@ -3,7 +3,7 @@ import { html, nothing, type PropertyValues, type TemplateResult } from "lit";
 import { customElement, property, state } from "lit/decorators.js";
 import { repeat } from "lit/directives/repeat.js";
 import type { Difference, Job, Report } from "../../api/endpoints";
-import { escapeInvisible, renderZnodePath } from "../../format/names";
+import { decodeUrlPath, escapeInvisible, renderZnodePath } from "../../format/names";
 import { formatCount } from "../../format/numbers";
 import { formatTimeAgo } from "../../format/times";
 import { truncateName } from "../../format/truncated_names";
@@ -369,7 +369,7 @@ function isLeftOut({ status, differs = [] }: Difference): boolean {
 
 /** A top-level row shows its full path. A nested row shows its `name`, which is relative to its parent row. */
 function renderRowLabel({ depth, name }: DifferenceRow, fullPath: string): unknown {
-  return renderZnodePath(depth === 0 ? fullPath : name);
+  return renderZnodePath(decodeUrlPath(depth === 0 ? fullPath : name));
 }
 
 /**

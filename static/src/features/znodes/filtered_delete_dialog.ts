@@ -59,7 +59,12 @@ export class FilteredDeleteConfirmation extends Dialog {
   }
 
   protected override render(): TemplateResult {
-    const { path, older_than_seconds: ageSeconds } = this.filter;
+    const { path, pattern, older_than_seconds: ageSeconds, keep_newest: keepCount } = this.filter;
+    const criteria = [
+      pattern && `named ${escapeInvisible(pattern)}`,
+      ageSeconds && `older than ${spellOutAge(ageSeconds)}`,
+      keepCount && `except the newest ${keepCount}`,
+    ].filter(Boolean);
     const count = this.dryRun.report?.counts["delete"] ?? 0;
     const questions = (this.dryRun.report?.questions ?? []).map(toQuestion);
     const obstacle = this.dryRun.plan?.obstacle;
@@ -70,7 +75,7 @@ export class FilteredDeleteConfirmation extends Dialog {
     return this.form.render(
       html`${pathHeading(`${label} under`, path, "?")}
         <p class="job-status">
-          ${ageSeconds ? html`<b>Older than ${spellOutAge(ageSeconds)}:</b>` : nothing}
+          <b>Znodes ${criteria.join(", ")}:</b>
           ${escapeInvisible(this.dryRun.message)}
         </p>
         ${questions.map((question) => renderQuestion(question, this.filter, this.answer))}

@@ -56,5 +56,5 @@ it("refuses 1M as ambiguous, and spells out the age in the review", async () => 
   expect(page.button("Dry run").disabled).toBe(true);
   await enterAge(page, "1m");
   await page.click("Dry run");
-  expect(page.text()).toContain("Older than 1 minute:");
+  expect(page.text()).toContain("older than 1 minute:");
 });

@@ -73,6 +73,7 @@ SAMPLES: dict[str, tuple[bytes, list[str], str]] = {
     "yaml": (b"a: 1\nb:\n  - x\n  - y\n", ["yaml"], "a: 1\nb:\n  - x\n"),
     "yaml documents": (b"---\na: 1\n---\nb: 2\n", ["yaml"], "---\nb: 2"),
     "properties": (b"# of the broker\nbroker.id=3\nlog.dirs=/var/kafka\n", ["properties"], "broker.id=3"),
+    "properties in Latin-1": (b"city=K\xf6ln\nsize=Gr\xf6\xdfe", ["text-latin1", "properties"], "Köln"),
     "text": (b"http://10.0.0.1:8080", ["text"], "http://10.0.0.1:8080"),
     "empty": (b"", ["text"], ""),
     "gzip": (GZIP, ["gzip", "json"], '"worker-3"'),
