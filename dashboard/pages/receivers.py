@@ -13,7 +13,7 @@ from django.views.decorators.http import require_http_methods
 
 from dashboard.accounts.permissions import ClusterPermissions, SignedInUser
 from dashboard.core import clusters
-from dashboard.core.errors import RequestError, make_error
+from dashboard.core.errors import NO_SUCH_CLUSTER, RequestError, make_error
 from dashboard.pages import connect
 from dashboard.pages.receiver_forms import MAX_URL_LENGTH, SERVICE_FORMS, choice_field
 from dashboard.pages.views import render_page, sign_in_required
@@ -53,7 +53,7 @@ async def receivers_view(request: HttpRequest, user: SignedInUser, granted: Clus
         listing, _ = await connect.list_entries(request, user)
         entry = next((entry for entry in listing.entries if entry.connection.name == name), None)
         if entry is None:
-            raise RequestError(connect.NO_SUCH_CLUSTER)
+            raise RequestError(NO_SUCH_CLUSTER)
         if not clusters.is_named_in_url(request):  # Another cluster can become the first one.
             return HttpResponseRedirect(location)
         if request.method == "POST":

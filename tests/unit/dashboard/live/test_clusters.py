@@ -129,6 +129,7 @@ async def test_websocket_url_selects_cluster(site: TwoClusters, path: str, clust
     await socket.disconnect()
 
 
+@pytest.mark.usefixtures("database")
 async def test_websocket_of_a_removed_cluster_names_the_cause(site: TwoClusters) -> None:
     socket = LiveSocket(site.hubs[0], path="/c/three.old/live", app=site.app)
     assert (await socket.connect())[0]
