@@ -19,7 +19,6 @@ from typing import Any
 
 import msgspec
 
-from zkbridge.features.znodes.acl_cache import AclCache
 from zkbridge.features.znodes.last_known import LastKnownState
 from zkbridge.features.znodes.search import Query, select_names
 from zkbridge.features.znodes.subtree_order import SubtreeOrder, steps_between
@@ -56,6 +55,7 @@ from zkbridge.protocol.topics import InvalidTopicError
 from zkbridge.runtime.command_helpers import validate_path
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.zookeeper import errors
+from zkbridge.zookeeper.acl_cache import AclCache
 from zkbridge.zookeeper.bulk_read import BulkRead, Subject
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.error_messages import shorten_path
