@@ -238,7 +238,7 @@ class SubtreeOperation(ABC):
                 progress = f"{recorded_count + len(paths) - len(pending):,} of {total:,}"
                 self._context.message = f"Recording ACLs for a later restore: {progress}"
             timeout_seconds = 0 if client.has_written else max(1, int(deadline - time.monotonic()))
-            request = RecordAcls(pending[:max_count], may_have_changed, timeout_seconds)
+            request = RecordAcls(pending[:max_count], may_have_changed, timeout_seconds, self._context.plan_id)
             recorded = await self._context.run_cancelable(client.record_acls(request))
             if not recorded.is_complete:
                 self._warn_of_unrecorded_acls()

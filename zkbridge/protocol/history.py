@@ -157,6 +157,8 @@ class RecordAcls(Request, frozen=True):
     """Whether to look for ACL changes first. A plan need not, because its dry run did, and later ones are conflicts."""
     timeout_seconds: Annotated[float, Meta(ge=0, le=30)] = 0
     """How long to wait for the servers and the history. The default is a few seconds, and more for many paths."""
+    plan_id: str = ""
+    """See `zkbridge.protocol.editing.ReadSubtreePage.plan_id`."""
 
 
 class RecordedAcls(Message, frozen=True):

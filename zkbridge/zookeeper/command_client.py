@@ -19,6 +19,7 @@ from zkbridge.model.znode import QUOTA_ROOT
 from zkbridge.protocol import prefixes
 from zkbridge.protocol.base import CommandError, Ms
 from zkbridge.protocol.status import ACCEPT_HINT, DATA_LOSS_CODES, READABLE_STATES, RELOADING, Status
+from zkbridge.zookeeper.acl_cache import AclCache
 from zkbridge.zookeeper.bulk_read import BulkRead, BulkReader, ReadBudget, Share
 from zkbridge.zookeeper.errors import (
     CONNECTION_LOSS,
@@ -138,6 +139,7 @@ class CommandClient:
         self._auth_entry_bytes = 0
         self._auth_entry_generation: int | None = None
         self._pacer = pacer
+        self.acl_cache = AclCache()
         self.bulk: BulkReader = _CommandBulkReader(self, budget or ReadBudget(), share, pacer)
 
     def paced_by(self, pacer: Pacer, share: Share = Share.COMMON) -> CommandClient:

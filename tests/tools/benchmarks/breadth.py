@@ -105,13 +105,14 @@ def list_rows(zooscope: Zooscope, leaf: str, early_ms: int, late_ms: int) -> lis
 
     def export_past(*times: str) -> None:
         with ThreadPoolExecutor() as pool:
-            list(pool.map(zooscope.cli.text, (f"cp {ROOT} file:{home}/past-{at} --at {at} --yes" for at in times)))
+            lines = (f"cp {ROOT} file:{home}/past-{len(times)}-{at} --at {at}" for at in times)
+            list(pool.map(zooscope.cli.text, lines))
 
     def make_copy(path: str) -> Callable[[], object]:
         return lambda: api.try_get("/api/subtree", path=path).get("exists") or cli(f"cp {ROOT} {path} --yes")()
 
     export, remove = cli(f"cp {ROOT} file:{home}/export --yes"), cli("rm -r /moved --yes")
-    period = {"from": early_ms, "to": late_ms}
+    period = {"from": early_ms, "to": late_ms + 10_000}
     return [
         Row("status", partial(zooscope.cli.run, "status")),
         Row("GET /overview", get("overview")),
@@ -134,7 +135,7 @@ def list_rows(zooscope: Zooscope, leaf: str, early_ms: int, late_ms: int) -> lis
         Row("history --diff", cli(f"history {ROOT} -r --diff"), START, 1),
         Row("history --no-routine", cli(f"history {ROOT} -r --no-routine")),
         Row("diff --since", cli(f"diff {ROOT} --since {early} --no-acl", 1), READS),
-        Row("GET /history/diff", get("history/diff", path=ROOT, since=early_ms, until=late_ms), READS),
+        Row("GET /history/diff", get("history/diff", path=ROOT, **period), READS),
         Row("GET /recording/file", get("recording/file", **period, path=leaf.rpartition("/")[0])),
         Row("export", export, READS, 2),
         Row("export --at", partial(export_past, early), READS),

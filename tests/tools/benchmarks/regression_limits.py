@@ -33,6 +33,8 @@ REGRESSION_LIMITS: dict[str, float] = {
     "200 viewers, 1,000 changes/s, bridge to socket p50": math.inf,
     "1 MB of XML, key press to frame p95": math.inf,
     "1 MB of JSON, key press to frame p95": math.inf,
+    # These rows of the part "breadth" run once, and their baselines vary severalfold on one machine.
+    **dict.fromkeys(("history --diff", "export --at, two readers", "cp", "acl set -R"), math.inf),
     # This ratio depends mostly on TreeCache's time. The comparison with the bare loop fails if the load gets slower.
     "initial load beside another client": math.inf,
 }

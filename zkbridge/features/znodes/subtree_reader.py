@@ -55,7 +55,6 @@ from zkbridge.protocol.topics import InvalidTopicError
 from zkbridge.runtime.command_helpers import validate_path
 from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.zookeeper import errors
-from zkbridge.zookeeper.acl_cache import AclCache
 from zkbridge.zookeeper.bulk_read import BulkRead, Subject
 from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.error_messages import shorten_path
@@ -264,7 +263,6 @@ class SubtreeReadCommands(PageReader):
         super().__init__(client, tree, hidden)
         self._last_known = last_known or LastKnownState(tree)
         self._order = SubtreeOrder(tree)
-        self._acl_cache = AclCache()
         self._on_acl_change = on_acl_change
         self._mirror_catch_up = catch_up
 
@@ -415,8 +413,8 @@ class SubtreeReadCommands(PageReader):
     async def _read_page(self, request: ReadSubtreePage) -> tuple[list[PageItem], bool]:
         """Select a page, and read its data and ACLs from the ensemble. Large ACLs end the page early."""
         items, has_more = await self._select_page(request)
-        session = self._client.session
-        acls = self._acl_cache.open(request.plan_id, session.generation) if request.plan_id and request.acl else None
+        session, cache = self._client.session, self._client.acl_cache
+        acls = cache.open(request.plan_id, session.generation) if request.plan_id and request.acl else None
         may_reuse = acls is not None and any(acls.get(item.path, item.znode) for item in items)
         if request.data or request.stat or may_reuse:
             await self._read_znodes(items, request.data)
@@ -427,7 +425,7 @@ class SubtreeReadCommands(PageReader):
                 item.acl = acls.get(item.path, item.znode)
         unread = [item for item in items if item.acl is None]
         count = await self._read_page_acls(items, request)
-        if acls is not None and acls.generation == session.generation and self._acl_cache.make_room(acls):
+        if acls is not None and acls.generation == session.generation and cache.make_room(acls):
             for item in unread:
                 if item.acl is not None and not (item.deleted or item.znode.is_unreadable):
                     acls.add(item.path, item.znode, item.acl)
