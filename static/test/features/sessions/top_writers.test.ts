@@ -108,8 +108,8 @@ describe("top writers", () => {
     expect(text).toContain("detected the changes later");
   });
 
-  it("recommends --learner for writes with no known session if that option is not in use", async () => {
+  it("recommends the transaction stream for writes with no known session if it is not in use", async () => {
     const page = await mountWriters({ ...WRITERS, unattributed_writes: 8_000, sessions: [SESSION_WITHOUT_START_TIME] });
-    expect(page.text()).toContain("--learner");
+    expect(page.text()).toContain('learner = "plain"');
   });
 });
