@@ -28,7 +28,7 @@ import re
 import time
 from collections.abc import Collection, Coroutine, Sequence
 from pathlib import Path
-from typing import Any, Literal, NoReturn
+from typing import Any, Literal, NoReturn, Protocol
 
 import msgspec
 
@@ -158,6 +158,23 @@ class SessionFactory:
         )
 
 
+class Election(Protocol):
+    """What a candidate needs from its election."""
+
+    session_factory: SessionFactory
+    connected: asyncio.Event
+
+    def notify_subscribers(self, *, immediate: bool = True) -> None: ...
+
+    def record_departure(self, path: str, at: Ms) -> None: ...
+
+    def on_watch_fired(self, path: str, candidate: Candidate, at: Ms) -> None: ...
+
+    def get_nickname(self, path: str) -> str: ...
+
+    def on_znode_created(self, candidate: Candidate) -> None: ...
+
+
 class Candidate:
     """One participant in the election. It also receives the callbacks of the participant's ZooKeeper session.
 
@@ -167,7 +184,7 @@ class Candidate:
         session: The ZooKeeper session, or None if the participant has not joined or has left.
     """
 
-    def __init__(self, election: ClassroomElection, login: str, name: str) -> None:
+    def __init__(self, election: Election, login: str, name: str) -> None:
         self._election = election
         self.login = login
         self.name = name
