@@ -15,7 +15,7 @@ from tests.support.ensemble import RunningEnsemble, list_children
 from tests.support.polling import wait_until
 from zkbridge.lab import description
 from zkbridge.lab.classroom.candidate import SESSION_TIMEOUT_SECONDS, SessionFactory, clock
-from zkbridge.lab.classroom.participants import FIRST_HEARTBEAT_GRACE_MS, HEARTBEAT_TIMEOUT_MS, ClassroomElection
+from zkbridge.lab.classroom.election import FIRST_HEARTBEAT_GRACE_MS, HEARTBEAT_TIMEOUT_MS, ClassroomElection
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.classroom import CLASSROOM_PATH, AnswerQuestion, AskQuestion
 

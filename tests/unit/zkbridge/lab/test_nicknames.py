@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from zkbridge.lab.classroom.election import choose_nickname
 from zkbridge.lab.classroom.nicknames import NAMES
-from zkbridge.lab.classroom.participants import choose_nickname
 from zkbridge.protocol.classroom import MAX_PARTICIPANTS
 
 
