@@ -175,7 +175,7 @@ async def copy(request: ApiRequest, body: CopyRequest) -> JobResponse:
     if destination is not None:
         # Private clusters share one label, which must not let the dry run for one of them approve a copy to another.
         cluster_id = salted_hmac("cluster", destination.cluster.name + body.to).hexdigest()[:16]
-        parameters = replace(parameters, cluster=_format_cluster(destination.cluster), cluster_id=cluster_id)
+        parameters = replace(parameters, cluster=format_cluster(destination.cluster), cluster_id=cluster_id)
     topmost_parent = await _get_topmost_parent(user, "subtree.copy", body.to, body.parents)
 
     def create_work(context: JobContext) -> Transfer:
@@ -188,7 +188,7 @@ async def copy(request: ApiRequest, body: CopyRequest) -> JobResponse:
             _build_options(body, source_class(source_client, body.path, is_partial=bool(cluster.hidden)), body.to),
             include_changes=body.include_changes,
             topmost_parent=topmost_parent,
-            cluster=_format_title(destination.cluster) if destination else "",
+            cluster=format_title(destination.cluster) if destination else "",
         )
         return Transfer(context, options, "Copied")
 
@@ -340,7 +340,7 @@ async def restore(request: ApiRequest, body: RestoreRequest) -> JobResponse:
         before = found.restore_point.before if found.restore_point else ""
     else:  # Restore the state that was reviewed, even after another deletion.
         found = FoundRestorePoint()
-        reviewed = load_parameters(await _get_dry_run(request, body.dry_run_id)).before or ""
+        reviewed = load_parameters(await get_dry_run(request, body.dry_run_id)).before or ""
         before = body.before if body.before and body.at is None else reviewed
     is_before_loss = found.restore_point is not None and await has_lost_data(request, found.restore_point.at)
     parameters = replace(_extract_parameters(body), before=before)
@@ -437,9 +437,9 @@ async def diff(request: ApiRequest, body: DiffRequest) -> JobResponse:
     other = None
     if body.cluster not in ("", clusters.get_cluster(request).name):
         other = await get_remote_subtree(request, body.cluster, body.right)
-        parameters = replace(parameters, cluster=_format_cluster(other.cluster))
+        parameters = replace(parameters, cluster=format_cluster(other.cluster))
         own = clusters.get_cluster(request)
-        places = (f"on {own.title or own.name}", f"on {_format_title(other.cluster)}")
+        places = (f"on {own.title or own.name}", f"on {format_title(other.cluster)}")
     await permissions.check(request.auth, calls.READ, body.left)
     await permissions.check(other.user if other else request.auth, calls.READ, body.right)
     if not body.allow_stale:
@@ -542,12 +542,12 @@ async def _get_topmost_parent(user: permissions.AnyUser, kind: JobKind, path: st
     return await find_topmost_creatable(user, PERMISSIONS_BY_KIND[kind], path) if parents else None
 
 
-def _format_title(cluster: Cluster) -> str:
-    """Like `_format_cluster`, for a message."""
+def format_title(cluster: Cluster) -> str:
+    """Like `format_cluster`, for a message."""
     return store.PRIVATE_CLUSTER if cluster.private else cluster.title or cluster.name
 
 
-def _format_cluster(cluster: Cluster) -> str:
+def format_cluster(cluster: Cluster) -> str:
     """Return the name under which a cluster appears in other clusters' jobs and audit logs.
 
     The name of a private cluster is not revealed.
@@ -650,7 +650,7 @@ async def start_operation(
     approved = None
     list_all = body.list_all
     if not body.dry_run:
-        dry_run = await _get_dry_run(request, body.dry_run_id)
+        dry_run = await get_dry_run(request, body.dry_run_id)
         reviewed = load_parameters(dry_run)
         list_all |= bool(reviewed.list_all)
         if (dry_run.kind, replace(reviewed, list_all=None)) != (kind, parameters):
@@ -700,7 +700,7 @@ async def _read_binding(request: ApiRequest, destination: RemoteSubtree | None) 
     return hashlib.sha256(msgspec.json.encode(parts)).hexdigest()
 
 
-async def _get_dry_run(request: ApiRequest, id: str) -> models.Job:
+async def get_dry_run(request: ApiRequest, id: str) -> models.Job:
     """Return the dry run with this job ID. Raise `RequestError` unless the same user has recently completed it."""
     job = await find_job(request, id)
     if (
@@ -775,7 +775,7 @@ async def _start_job(
         worker=runner.WORKER_ID,
     )
     if destination is not None:
-        destination_parameters = {**job.parameters, "from": _format_cluster(clusters.get_cluster(request))}
+        destination_parameters = {**job.parameters, "from": format_cluster(clusters.get_cluster(request))}
         if clusters.get_cluster(request).private:
             # An excluded path can be that of a znode that only the source has.
             for name in ("path", "exclude", "exclude_znodes", "only"):
