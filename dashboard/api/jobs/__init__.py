@@ -1,1 +1,4 @@
-"""/api/jobs: background jobs on subtrees. `starting` starts them, and `reading` inspects and cancels them."""
+"""/api/jobs: background jobs on subtrees.
+
+`starting` has the endpoints that `launch` them, and `reading` inspects and cancels them.
+"""
