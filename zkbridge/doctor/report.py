@@ -8,8 +8,9 @@ from functools import partial
 from itertools import groupby
 from operator import attrgetter
 
+from zkbridge.common.durations import format_duration
 from zkbridge.features.health.check import format_measurement
-from zkbridge.model.text import format_count, format_duration
+from zkbridge.model.text import format_count
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import Health, Problem, ScanName
 

@@ -12,10 +12,11 @@ import pytest
 
 from tests.support.simulated_cluster import SimulatedCluster
 from tests.unit.zkbridge.features.events.support import read_events
+from zkbridge.common.durations import format_duration
 from zkbridge.lab.narrative import summary as summary_module
 from zkbridge.mirror.change_log import ChangeEntry
 from zkbridge.model.observations import SessionStatus, format_hex, parse_hex
-from zkbridge.model.text import format_count, format_duration, format_ordinal, sanitize_name, shorten_name
+from zkbridge.model.text import format_count, format_ordinal, sanitize_name, shorten_name
 from zkbridge.model.transactions import Transaction, TransactionGap, Write
 from zkbridge.model.znode import Znode
 from zkbridge.protocol.base import ErrorInfo

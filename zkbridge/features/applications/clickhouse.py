@@ -12,9 +12,10 @@ from collections.abc import Iterator, Mapping, Set
 from typing import NamedTuple
 from urllib.parse import unquote
 
+from zkbridge.common.durations import format_duration
 from zkbridge.features.applications.declarations import UUID, ApplicationStatus, Declaration, ZnodeView, find_oldest
 from zkbridge.features.applications.tables import Row, Table, make_sort_key
-from zkbridge.model.text import format_count, format_duration, format_names, sanitize_name
+from zkbridge.model.text import format_count, format_names, sanitize_name
 from zkbridge.protocol.application_tables import TableColumn
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.groups import CLICKHOUSE_WRITE_WARNING, ApplicationProblem, WriteWarning

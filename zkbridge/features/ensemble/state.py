@@ -14,6 +14,7 @@ from typing import Literal
 import msgspec
 from msgspec.structs import replace
 
+from zkbridge.common.durations import format_duration
 from zkbridge.features.ensemble.evidence import SERVING_MODES, Evidence, ServerProcess, is_outdated
 from zkbridge.features.ensemble.last_seen import LastSeenZxids
 from zkbridge.features.ensemble.latency import LatencyTracker
@@ -21,7 +22,7 @@ from zkbridge.model.clock_steps import shift, shift_fields
 from zkbridge.model.members import MembershipChange, diff_membership, voter_flags
 from zkbridge.model.observations import Probe, ServerMetricsReport, format_hex
 from zkbridge.model.quorum import QuorumRule, compute_quorum, format_requirement
-from zkbridge.model.text import format_count, format_duration
+from zkbridge.model.text import format_count
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.ensemble import NOT_SERVING_ROLES, VOTING_ROLES, Ensemble, Quorum, Role, Server
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from zkbridge.model.text import capitalize_name, format_count, format_duration, sanitize_name
+from zkbridge.common.durations import format_duration
+from zkbridge.model.text import capitalize_name, format_count, sanitize_name
 from zkbridge.protocol.events import Event, EventKind
 from zkbridge.protocol.groups import format_application
 

@@ -7,10 +7,11 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import partial
 
+from zkbridge.common.durations import format_duration
 from zkbridge.features.health.check import Check, CheckResult
 from zkbridge.features.health.server_reports import ServerReports, explain_missing_mntr, skip_servers
 from zkbridge.model.observations import FaultCounters, MetricSummary, ServerMetricsReport
-from zkbridge.model.text import format_count, format_duration
+from zkbridge.model.text import format_count
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import Measurement, Problem, Severity
 

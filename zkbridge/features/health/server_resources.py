@@ -8,6 +8,7 @@ from datetime import UTC, datetime
 
 from msgspec.structs import replace
 
+from zkbridge.common.durations import format_duration
 from zkbridge.features.ensemble.state import EnsembleState
 from zkbridge.features.health.check import ENSEMBLE, ZOOSCOPE, Check, CheckResult
 from zkbridge.features.health.server_reports import (
@@ -19,7 +20,7 @@ from zkbridge.features.health.server_reports import (
 from zkbridge.features.health.thresholds import Thresholds
 from zkbridge.features.health.trend import Trend
 from zkbridge.model.observations import CertificateValidity, ServerMetricsReport
-from zkbridge.model.text import format_bytes, format_duration
+from zkbridge.model.text import format_bytes
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import Measurement, Problem, Severity
 

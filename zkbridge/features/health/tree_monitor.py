@@ -9,6 +9,7 @@ from functools import partial
 from heapq import nlargest, nsmallest
 from typing import TypeVar
 
+from zkbridge.common.durations import format_duration
 from zkbridge.features.health.check import MAX_PROBLEMS_PER_CHECK, Check, CheckResult, format_path
 from zkbridge.features.health.credentials import UNREDACTED
 from zkbridge.features.health.growth import MIN_DURATION_MS, GrowthTracker
@@ -30,7 +31,7 @@ from zkbridge.mirror.tree import Difference
 from zkbridge.model.limits import Limit
 from zkbridge.model.long_lists import LongList
 from zkbridge.model.observations import format_hex, parse_hex
-from zkbridge.model.text import format_count, format_duration
+from zkbridge.model.text import format_count
 from zkbridge.model.transaction_size import close_session_bytes
 from zkbridge.model.znode import STAT, join, parent_of
 from zkbridge.protocol.base import Hex, Ms, Path

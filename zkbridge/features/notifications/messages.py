@@ -15,8 +15,9 @@ from msgspec.structs import replace
 from zkbridge.common.abbreviation import abbreviate, escape_invisible
 from zkbridge.common.alert_rules import MAX_TEXT_LENGTH
 from zkbridge.common.check_ids import BUILT_IN_CHECKS
+from zkbridge.common.durations import format_duration
 from zkbridge.common.url_secrets import mask_query, mask_secrets
-from zkbridge.model.text import format_count, format_duration, format_list
+from zkbridge.model.text import format_count, format_list
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import Problem, Severity
 

@@ -9,6 +9,7 @@ import re
 from collections.abc import Callable, Sequence
 from typing import ClassVar, NamedTuple
 
+from zkbridge.common.durations import format_duration
 from zkbridge.features.applications.detector import has_role
 from zkbridge.lab.narrative import types as ev
 from zkbridge.lab.narrative.correlator import EventCorrelator, session_end_cause
@@ -19,7 +20,7 @@ from zkbridge.lab.partitions import ENSEMBLE
 from zkbridge.lab.records import format_slowdown
 from zkbridge.model.dynamic_config import format_quorum_change
 from zkbridge.model.members import MembershipChange
-from zkbridge.model.text import format_count, format_duration, format_list, sanitize_name, shorten_name
+from zkbridge.model.text import format_count, format_list, sanitize_name, shorten_name
 from zkbridge.model.znode import name_of
 from zkbridge.protocol.groups import Group
 from zkbridge.protocol.narrative import SentencePart, TimelineEventKind

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from zkbridge.common.durations import format_duration
 from zkbridge.lab.messages.diagram import HANDSHAKE
 from zkbridge.lab.scenarios.clients import (
     LOST,
@@ -16,7 +17,6 @@ from zkbridge.lab.scenarios.clients import (
 from zkbridge.lab.scenarios.elections import EXPIRY_TIMEOUT_SECONDS
 from zkbridge.lab.scenarios.restore import SCENARIO_ROOT
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
-from zkbridge.model.text import format_duration
 from zkbridge.protocol.scenarios import Picture
 
 OTHER_PATH = f"{SCENARIO_ROOT}/other"

@@ -6,6 +6,7 @@ immediately, but the session of a killed leader lasts until it times out.
 
 from __future__ import annotations
 
+from zkbridge.common.durations import format_duration
 from zkbridge.lab.scenarios.elections import (
     SHORT_TIMEOUT_SECONDS,
     format_window,
@@ -16,7 +17,7 @@ from zkbridge.lab.scenarios.elections import (
     wait_for_failover,
 )
 from zkbridge.lab.scenarios.script import Question, Scenario, Script, change_nodes
-from zkbridge.model.text import format_duration, format_timeout
+from zkbridge.model.text import format_timeout
 
 
 async def play(script: Script) -> None:

@@ -6,6 +6,7 @@ new watch, and the leader does not change.
 
 from __future__ import annotations
 
+from zkbridge.common.durations import format_duration
 from zkbridge.lab.scenarios.elections import (
     EXPIRY_TIMEOUT_SECONDS,
     SHORT_TIMEOUT_SECONDS,
@@ -16,7 +17,6 @@ from zkbridge.lab.scenarios.elections import (
     wait_for_exit,
 )
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
-from zkbridge.model.text import format_duration
 
 
 async def play(script: Script) -> None:

@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterable
 import msgspec
 from msgspec.structs import replace
 
+from zkbridge.common.durations import format_duration
 from zkbridge.lab.paths import LAB_ROOT
 from zkbridge.lab.scenarios.driver import CallRefusedError, LabDriver, ScenarioError
 from zkbridge.lab.scenarios.elections import (
@@ -42,7 +43,7 @@ from zkbridge.lab.workload.model import (
     parse_task_number,
 )
 from zkbridge.model.observations import WatchEvent
-from zkbridge.model.text import format_duration, format_list
+from zkbridge.model.text import format_list
 from zkbridge.model.znode import join, name_of, parent_of
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.groups import Node

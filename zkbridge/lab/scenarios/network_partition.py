@@ -7,6 +7,7 @@ import contextlib
 
 from msgspec.structs import replace
 
+from zkbridge.common.durations import format_duration
 from zkbridge.lab.scenarios.driver import LabDriver, ScenarioError
 from zkbridge.lab.scenarios.elections import (
     EXPIRY_TIMEOUT_SECONDS,
@@ -18,7 +19,6 @@ from zkbridge.lab.scenarios.elections import (
     wait_for_failover,
 )
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
-from zkbridge.model.text import format_duration
 from zkbridge.protocol.groups import Node
 from zkbridge.protocol.scenarios import Picture
 

@@ -7,6 +7,7 @@ import re
 
 from msgspec.structs import replace
 
+from zkbridge.common.durations import format_duration
 from zkbridge.lab.scenarios.driver import LabDriver, ScenarioError
 from zkbridge.lab.scenarios.elections import (
     EXPIRY_TIMEOUT_SECONDS,
@@ -19,7 +20,7 @@ from zkbridge.lab.scenarios.elections import (
 )
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
 from zkbridge.lab.variants import CHAIN
-from zkbridge.model.text import format_count, format_duration
+from zkbridge.model.text import format_count
 from zkbridge.protocol.groups import Node
 from zkbridge.protocol.scenarios import Picture, PicturedZnode
 from zkbridge.protocol.znodes import Children, ChildRow

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from zkbridge.common.durations import format_duration
 from zkbridge.lab.messages.replay import format_zxid
 from zkbridge.lab.scenarios.elections import (
     EXPIRY_TIMEOUT_SECONDS,
@@ -19,7 +20,6 @@ from zkbridge.lab.scenarios.elections import (
     wait_for_failover,
 )
 from zkbridge.lab.scenarios.script import Question, Scenario, Script
-from zkbridge.model.text import format_duration
 from zkbridge.protocol.scenarios import FencedWrite, Picture
 from zkbridge.protocol.znodes import get_sequence_number
 
