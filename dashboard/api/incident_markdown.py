@@ -8,6 +8,7 @@ from statistics import fmean
 
 from msgspec.structs import replace
 
+from zkbridge.common.durations import format_duration
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.charts import MetricSeriesList, SeriesKind
 from zkbridge.protocol.overview import IncidentReport
@@ -52,7 +53,7 @@ def format_incident(cluster_title: str, report: IncidentReport, ended: EndedSess
         "Only the latest sessions are listed." if ended.has_more else "",
         f"Only the transaction stream tells for certain why a session ended. {LEARNER_ADVICE}" if lacks_cause else "",
         "## Key figures",
-        f"These changed in the same period, measured in intervals of {_format_duration(report.charts.step_ms)}. "
+        f"These changed in the same period, measured in intervals of {format_duration(report.charts.step_ms)}. "
         "Intervals without a measurement, such as while a server was unreachable, are not included.",
         _format_table(
             ("Metric", "Server", "Minimum", "Mean", "Maximum", "Peak (UTC)"), _list_figures(_trim_charts(report))
@@ -70,10 +71,10 @@ def _describe_incident(incident: Incident, now_ms: Ms) -> Iterator[str]:
     problem = incident.problem
     if incident.until is None:
         end = f"still active at {_format_time(now_ms)} UTC"
-        duration = f"{_format_duration(now_ms - incident.since)} so far"
+        duration = f"{format_duration(now_ms - incident.since)} so far"
     else:
         end = f"{_format_time(incident.until)} UTC"
-        duration = f"about {_format_duration(incident.until - incident.since)}, as observed by Zooscope"
+        duration = f"about {format_duration(incident.until - incident.since)}, as observed by Zooscope"
     fields = {
         "Problem": problem.message,
         "Highest severity": problem.severity,
@@ -153,9 +154,3 @@ def _format_interval(earliest: Ms | None, latest: Ms) -> str:
     start = _format_time(earliest)
     end = _format_time(math.ceil(latest / 1000) * 1000)
     return f"{start} to {end.removeprefix(start.split()[0]).lstrip()}"
-
-
-def _format_duration(duration_ms: float) -> str:
-    minutes, seconds = divmod(max(1, round(duration_ms / 1000)), 60)
-    hours, minutes = divmod(minutes, 60)
-    return " ".join(f"{count} {unit}" for count, unit in ((hours, "h"), (minutes, "min"), (seconds, "s")) if count)

@@ -32,6 +32,7 @@ from dashboard.core.assets import NotBuiltError
 from dashboard.core.errors import RequestError
 from dashboard.live.access import find_hub
 from dashboard.live.hub import Hub
+from zkbridge.common.durations import format_duration
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import Request, UnixMs, ZnodePath
 from zkbridge.protocol.history import PastChange
@@ -227,7 +228,7 @@ async def export_file(request: ApiRequest, query: RecordingFileQuery) -> Streami
             f"This time range needs {size / 1e6:,.0f} MB, but a recording file is limited to "
             f"{MAX_FILE_BYTES / 1e6:.0f} MB."
         )
-        max_duration = _format_duration((until - since) * MAX_FILE_BYTES / size)
+        max_duration = format_duration((until - since) * MAX_FILE_BYTES / size)
         raise RequestError(
             errors.make_error("too-large", message, f"About {max_duration} would fit. Choose a shorter time range.")
         )
@@ -281,14 +282,6 @@ async def export_file(request: ApiRequest, query: RecordingFileQuery) -> Streami
             "Content-Security-Policy": "sandbox; default-src 'none'",
         },
     )
-
-
-def _format_duration(duration_ms: float) -> str:
-    """Format a duration in a single unit, such as "3 hours"."""
-    for unit, unit_ms in (("day", 86_400_000), ("hour", 3_600_000), ("minute", 60_000)):
-        if duration_ms >= 2 * unit_ms:
-            return f"{duration_ms / unit_ms:.0f} {unit}s"
-    return f"{duration_ms / 1000:.0f} seconds"
 
 
 async def _stream_with_audit(chunks: AsyncIterator[str], entry: AuditEntry) -> AsyncIterator[str]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dashboard.core.ages import format_age
 from dashboard.jobs import transfer_wording as wording
 from dashboard.jobs.context import (
     JobContext,
@@ -17,6 +16,7 @@ from dashboard.jobs.subtree import relative_path
 from dashboard.jobs.transfer_dry_run import TransferDryRun
 from dashboard.jobs.transfer_policy import TransferOptions
 from dashboard.jobs.transfer_run import TransferRun
+from zkbridge.common.durations import format_age
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.history import FoundRestorePoint
 

@@ -4,7 +4,7 @@
   `connections` is the part that the Connect form edits.
 - Untrusted input: `abbreviation` bounds text, `tree_content` tells what a text can quote, `patterns` compiles what
   users enter, and `protobuf` reads data without a schema.
-- `backoff` spaces out retries, and `extras` names the optional dependencies.
+- `durations` formats times, `backoff` spaces out retries, and `extras` names the optional dependencies.
 """
 
 # The demo creates this file in the web process's state directory, where the other commands see it too.

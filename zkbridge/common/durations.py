@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import time
+
 
 def format_duration(ms: float) -> str:
-    """Format a duration, for example as '31 ms', '4.2 s', '2 min 5 s' or '3 h 2 min'."""
+    """Format a duration, for example as '31 ms', '4.2 s', '2 min 5 s', '3 h 2 min' or '23 days'."""
     if ms < 1:
         return "less than 1 ms"
     # These thresholds prevent rounding from producing "1000 ms" or "60.0 s".
@@ -15,5 +17,12 @@ def format_duration(ms: float) -> str:
     seconds = round(ms / 1000)
     if seconds < 3600:
         return f"{seconds // 60} min" + (f" {seconds % 60} s" if seconds % 60 else "")
+    if seconds >= 2 * 86_400:
+        return f"{seconds // 86_400:,} days"
     minutes = seconds % 3600 // 60
     return f"{seconds // 3600} h" + (f" {minutes} min" if minutes else "")
+
+
+def format_age(since_ms: float) -> str:
+    """Format the time since a Unix time."""
+    return format_duration(time.time() * 1000 - since_ms)
