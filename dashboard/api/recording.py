@@ -6,13 +6,13 @@ import asyncio
 import gzip
 import io
 import time
-from collections import OrderedDict
 from collections.abc import AsyncIterator, Awaitable, Callable
 from datetime import UTC, datetime
 from typing import Annotated, Any, TypeVar
 from weakref import WeakKeyDictionary
 
 import msgspec
+from cachetools import LRUCache
 from django.conf import settings
 from django.http import HttpResponse, StreamingHttpResponse
 from django.utils.cache import patch_vary_headers
@@ -62,8 +62,10 @@ class RecordingCache:
 
     def __init__(self, bridge_run_id: str) -> None:
         self.bridge_run_id = bridge_run_id
-        # Maps a segment's start time to the segment, least recently used first.
-        self._segments: OrderedDict[float, EncodedSegment] = OrderedDict()
+        # By start and end time.
+        self._segments: LRUCache[tuple[float, float], EncodedSegment] = LRUCache(
+            MAX_SEGMENT_CACHE_BYTES, lambda segment: len(segment.body)
+        )
         self._cleared_at = time.monotonic()
         # The most recent overview, as (expiry time, query, overview).
         self._overview: tuple[float, ReadRecordingOverview, RecordingOverview] | None = None
@@ -74,9 +76,8 @@ class RecordingCache:
 
         async def read() -> EncodedSegment:
             segment = await query_bridge(request, calls.RECORDING_READ, ReadSegment(at))
-            self._segments[segment.begin] = segment
-            while sum(len(segment.body) for segment in self._segments.values()) > MAX_SEGMENT_CACHE_BYTES:
-                self._segments.popitem(last=False)
+            if len(segment.body) <= MAX_SEGMENT_CACHE_BYTES:
+                self._segments[segment.begin, segment.end] = segment
             return segment
 
         return await self._fetch_once(f"{at}", lambda: self._find_segment(at), read)
@@ -85,11 +86,9 @@ class RecordingCache:
         if time.monotonic() - self._cleared_at > SEGMENT_CACHE_SECONDS:
             self._segments.clear()
             self._cleared_at = time.monotonic()
-        for begin, segment in self._segments.items():
-            if begin <= at < segment.end:
-                self._segments.move_to_end(begin)
-                return segment
-        return None
+        # The open segment grows, so an earlier, shorter copy of it can be cached too.
+        key = max((key for key in self._segments if key[0] <= at < key[1]), default=None)
+        return None if key is None else self._segments[key]
 
     async def get_overview(self, request: ApiRequest, query: ReadRecordingOverview) -> RecordingOverview:
         """Return the overview for ``query``, or raise `RequestError`."""
