@@ -196,7 +196,7 @@ async def test_departures_are_correct_after_sequence_numbers_restart(
 async def test_full_class_evicts_idle_participants(
     election: ClassroomElection, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("zkbridge.lab.classroom.participants.MAX_PARTICIPANTS", 3)
+    monkeypatch.setattr("zkbridge.lab.classroom.election.MAX_PARTICIPANTS", 3)
     names = await join_all(election, 3)
     with pytest.raises(CommandError, match="class is full"):
         election.join(LOGINS[3])

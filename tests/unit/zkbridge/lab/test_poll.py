@@ -7,7 +7,7 @@ from unittest.mock import AsyncMock, Mock
 import msgspec
 import pytest
 
-from zkbridge.lab.classroom import election
+from zkbridge.lab.classroom.election import ClassroomElection
 from zkbridge.lab.classroom.poll import Poll
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.classroom import AnswerQuestion, AskQuestion, CloseVoting, Question, SkipQuestion
@@ -78,8 +78,8 @@ def test_open_question_has_no_field_that_reveals_the_answer() -> None:
 
 
 async def test_closed_class_accepts_votes_only_from_admitted_participants(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(election, "MIN_REJOIN_INTERVAL_MS", 0)
-    election = election.ClassroomElection(Mock(create_session=lambda: Mock(run=AsyncMock(), close=AsyncMock())))
+    monkeypatch.setattr("zkbridge.lab.classroom.election.MIN_REJOIN_INTERVAL_MS", 0)
+    election = ClassroomElection(Mock(create_session=lambda: Mock(run=AsyncMock(), close=AsyncMock())))
     question_id = election.poll.ask(AskQuestion("Which?", ["Yes", "No"]))
 
     def can_vote(login: str) -> bool:
