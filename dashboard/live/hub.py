@@ -170,8 +170,14 @@ class Hub:
         else:
             self._retirement = CloseFrame(CLOSE_FORBIDDEN, "An admin has removed this cluster from Zooscope.")
         for browser in self._browsers:
-            browser.close(self._retirement.code, self._retirement.reason)
+            self._dismiss(browser, self._retirement)
         await self.stop()
+
+    def _dismiss(self, browser: BrowserConnection, retirement: CloseFrame) -> None:
+        # Daphne drops the reason of a close frame, so it is sent as an error first.
+        code = "not-found" if retirement.code == CLOSE_FORBIDDEN else "bridge-unavailable"
+        self.send_error(browser, ErrorInfo(code, retirement.reason))
+        browser.close(retirement.code, retirement.reason)
 
     def on_clusters_changed(self) -> None:
         """Update the cluster switcher after another cluster was added, edited or removed."""
@@ -275,7 +281,7 @@ class Hub:
         self._browsers.add(browser)
         browser.counters = self.counters
         if self._retirement is not None:  # The hub was retired while the browser was being authorized.
-            browser.close(self._retirement.code, self._retirement.reason)
+            self._dismiss(browser, self._retirement)
             return
         if self._reject_outdated_invite(browser):
             return

@@ -70,3 +70,14 @@ it("shares the lecturer's URL with the students once when playback starts and on
   // One URL each for leading, seeking, playing and pausing.
   expect(sharedUrls).toHaveLength(4);
 });
+
+it("skips a next scenario that does not fit the number of servers", () => {
+  const { app, backend } = startApp();
+  backend.sendHello({ role: "operator", permissions: OPERATOR_PERMISSIONS, lab: true });
+  const dispatch = vi.spyOn(app, "dispatch");
+  const run = { run: "r1", name: "a", title: "A", state: "running", user: "", started_at: 0 } as const;
+  const available = { b: { title: "B", required_servers: 3 }, c: { title: "C" } };
+  app.dispatch({ type: "switch-scenario", run, name: "b" });
+  backend.sendSnapshot("scenario", { order: ["a", "b", "c"], available, past: [run] } as never);
+  expect(dispatch).toHaveBeenLastCalledWith({ type: "run-action", method: "scenario.run", id: "c" });
+});

@@ -108,6 +108,7 @@ def check_first_run(start_serve: Callable[[], Command], browser: Browser, direct
         returning.button("Remove", exact=True).click()
         expect(returning.find("tbody th")).to_have_text(["Staging"])
         colleague.wait_for_status("OFFLINE")
+        expect(colleague.find(".connection-banner")).to_contain_text("removed")
 
 
 def try_connection(page: Page, fields: dict[str, str]) -> None:

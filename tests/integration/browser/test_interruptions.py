@@ -55,7 +55,7 @@ def join_class(open_page: OpenPage, demo: Demo) -> Page:
     return page
 
 
-def ask(lecturer: Page, text: str = "Who leads next?", options: tuple[str, ...] = ("First", "Second")) -> None:
+def ask_question(lecturer: Page, text: str = "Who leads next?", options: tuple[str, ...] = ("First", "Second")) -> None:
     assert lecturer.request("POST", "/api/classroom/question", {"text": text, "options": options}).ok
 
 
@@ -129,7 +129,7 @@ def test_reload_keeps_each_screen_of_a_class(operator: Page, open_page: OpenPage
     expect(first.find("h1")).to_have_text("You lead")
     expect(second.find("h1")).to_contain_text("2nd in line")
 
-    ask(lecturer)
+    ask_question(lecturer)
     first.button("First").click()
     second.button("Second").click()
     expect(lecturer.find(".question-panel")).to_contain_text("2 of 2 have answered")
@@ -170,7 +170,7 @@ def test_reload_keeps_each_screen_of_a_class(operator: Page, open_page: OpenPage
     expect(first.find("h1")).to_have_text("You left")
     expect(lecturer.find(".question-panel")).to_contain_text("1 of 2 answered correctly")
 
-    ask(lecturer)
+    ask_question(lecturer)
     lecturer.button("End the class").click()
     lecturer.find("dialog[open]").get_by_role("button", name="End the class").click()
     for _ in range(2):

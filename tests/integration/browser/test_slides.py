@@ -57,6 +57,8 @@ def test_message_diagrams_fit_and_grow_in_the_projector_view(operator: Page, ser
     slides: list[str] = []
 
     def check_slide() -> None:
+        if operator.find(".player-sentence", "steps down").count() and operator.find(".messages").count():
+            expect(operator.find(".messages")).to_contain_text("looking")
         if not operator.find(".messages").count():
             return
         slides.append(operator.find(".player-sentence").inner_text())

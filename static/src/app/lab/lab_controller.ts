@@ -155,7 +155,7 @@ export class LabController {
     const { services, dispatch } = this.options;
     const id = order
       .slice(order.indexOf(name))
-      .find((each) => each !== CLIENT_TEST && !available[each]?.required_servers);
+      .find((next) => next !== CLIENT_TEST && !available[next]?.required_servers);
     const { title = name, blocked_reason: reason = "" } = available[name] ?? {};
     if (id !== name) services.toasts.add("note", `Skipped “${title}”.`, reason);
     if (id) dispatch({ type: "run-action", method: "scenario.run", id });

@@ -73,8 +73,8 @@ export async function createReview(
 async function findNewIssue(merged: EditableValue, sides: readonly EditableValue[]): Promise<LocatedIssue | null> {
   const find = ({ text, layout }: EditableValue) => findSyntaxIssues(text, merged.syntax, layout?.eol);
   const issues = await find(merged);
-  const known = issues.length ? (await Promise.all(sides.map(find))).flat() : [];
-  return issues.find(({ message }) => !known.some((issue) => issue.message === message)) ?? null;
+  const earlierIssues = issues.length ? (await Promise.all(sides.map(find))).flat() : [];
+  return issues.find(({ message }) => !earlierIssues.some((issue) => issue.message === message)) ?? null;
 }
 
 /**

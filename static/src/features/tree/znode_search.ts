@@ -267,9 +267,9 @@ export class ZnodeSearch extends Observable {
     const query = { q: this.text, mode: this.mode, at };
     const { ok, value, error } = await this.services.api.request("GET", "/api/search", { query });
     if (runCount !== this.runCount) return;
-    const found = ok ? value.hits : [];
-    const hits = Object.fromEntries(found.slice(0, limit).map((hit) => [hit.path, hit]));
-    this.results = { name: { hits, done: true, truncated: found.length > limit } };
+    const allHits = ok ? value.hits : [];
+    const hits = Object.fromEntries(allHits.slice(0, limit).map((hit) => [hit.path, hit]));
+    this.results = { name: { hits, done: true, truncated: allHits.length > limit } };
     this.errorsByField.name = error;
     this.notify();
   }

@@ -184,7 +184,7 @@ export class DataField implements ReactiveController {
       <div class="payload-editor" ?hidden=${isFile}></div>
       ${isFile ? this.renderFileInput() : nothing}
       <p class="field-message" aria-live="polite" data-invalid=${error !== ""}>${error || hint}</p>
-      ${this.syntaxWarning && !this.input.error ? html`<button type="button" class="link" @click=${createAnyway}>Create anyway</button>` : nothing}
+      ${this.syntaxWarning && !this.input.error ? html`<button type="button" class="btn-small" @click=${createAnyway}>Create anyway</button>` : nothing}
     </fieldset>`;
   }
 
