@@ -108,7 +108,7 @@ def get_max_body_bytes(path: str) -> int:
 
 def _describe_limit(path: str) -> str:
     if path in settings.UPLOADS:
-        return f"Send at most {settings.MAX_UPLOAD:,} bytes, compress the file, or raise ZOOSCOPE_MAX_UPLOAD_BYTES."
+        return f"Send at most {settings.MAX_UPLOAD:,} bytes, or raise ZOOSCOPE_MAX_UPLOAD_BYTES."
     if path not in settings.MAX_BODY_BYTES_BY_PATH:
         return f"Send at most {get_max_body_bytes(path) // 1024:,} KiB."
     max_bytes = settings.MAX_VALUE_BYTES

@@ -48,6 +48,7 @@ class Header(msgspec.Struct, frozen=True, rename={"since": "from", "until": "to"
     Attributes:
         cluster: The cluster's title.
         at: The point in time at which playback starts, if the user chose one.
+        subtree: The part of the tree that the file has, or None if it was saved without znodes.
     """
 
     version: str
@@ -57,6 +58,7 @@ class Header(msgspec.Struct, frozen=True, rename={"since": "from", "until": "to"
     until: float
     at: float | None
     overview: RecordingOverview
+    subtree: str | None = "/"
 
 
 class Course(msgspec.Struct, frozen=True):

@@ -16,6 +16,7 @@ from cachetools import LRUCache
 from django.conf import settings
 from django.http import HttpResponse, StreamingHttpResponse
 from django.utils.cache import patch_vary_headers
+from django.utils.http import content_disposition_header
 from msgspec import Meta, Struct
 
 from dashboard import recording_file
@@ -25,6 +26,7 @@ from dashboard.api import actions
 from dashboard.api.actions import query_bridge
 from dashboard.api.history import serialize_change
 from dashboard.api.routing import File, Router
+from dashboard.api.subtrees import build_filename
 from dashboard.api.znodes import validate_path
 from dashboard.audit.models import AuditEntry
 from dashboard.core import clusters, errors
@@ -235,7 +237,7 @@ async def export_file(request: ApiRequest, query: RecordingFileQuery) -> Streami
         html_start, html_end = recording_file.read_viewer_html(settings.STATIC_ROOT)
     except NotBuiltError as error:
         raise RequestError(errors.make_error("failed", str(error))) from None
-    include_data = query.data or settings.HAS_LAB
+    include_data = (query.data and query.znodes) or settings.HAS_LAB
     path = validate_path(query.path) if query.znodes else None
     tree = await query_bridge(request, calls.RECORDING_TREE, ReadTree(since, until, include_data, path))
     audit_parameters: dict[str, Any] = {"from": int(since), "to": int(until), "data": include_data}
@@ -245,8 +247,8 @@ async def export_file(request: ApiRequest, query: RecordingFileQuery) -> Streami
     cluster = clusters.get_cluster(request)
     header = recording_file.Header(
         version=recording_file.VERSION,
-        # The viewer shows the title on every page, so that nobody takes a part of the tree for all of it.
-        cluster=cluster.title + {"/": "", None: " (without znodes)"}.get(path, f" (only {path})"),
+        cluster=cluster.title,
+        subtree=path,
         label=cluster.label,
         since=since,
         until=until,
@@ -272,12 +274,12 @@ async def export_file(request: ApiRequest, query: RecordingFileQuery) -> Streami
             has_more = segment.complete and segment.end < until
         yield recording_file.END_MARKER + html_end
 
-    name = f"zooscope-{datetime.fromtimestamp(since / 1000, UTC):%Y%m%d-%H%M%S}.html"
+    name = build_filename("zooscope", path or "no-znodes", datetime.fromtimestamp(since / 1000, UTC), ".html")
     return StreamingHttpResponse(
         _stream_with_audit(generate_chunks(), entry),
         content_type="text/html; charset=utf-8",
         headers={
-            "Content-Disposition": f'attachment; filename="{name}"',
+            "Content-Disposition": content_disposition_header(True, name),
             "Content-Security-Policy": "sandbox; default-src 'none'",
         },
     )

@@ -214,7 +214,7 @@ class Endpoint:
             elif request.method not in SAFE_METHODS and not self._upload_types and request.body.strip() not in _NO_BODY:
                 raise _bad_request("This endpoint does not accept a body.")
         except msgspec.ValidationError as error:
-            raise _bad_request(_describe_invalid_request(error)) from None
+            raise _explain_invalid_request(error) from None
         except (ValueError, RecursionError):
             raise _bad_request("The body is not JSON, contains invalid Unicode, or is nested too deeply.") from None
         arguments = {name: values[name] for name in self._argument_names}
@@ -337,12 +337,14 @@ def _define_struct(name: str, fields: Iterable[FieldInfo], doc: str | None = Non
     return msgspec.defstruct(name, definitions, namespace={"__doc__": doc}, kw_only=True, forbid_unknown_fields=True)
 
 
-def _describe_invalid_request(error: msgspec.ValidationError) -> str:
+def _explain_invalid_request(error: msgspec.ValidationError) -> RequestError:
     text = str(error)[:MAX_ERROR_LENGTH]
     if too_long := re.fullmatch(r"Expected `(str|array)` of length <= (\d+) - at `\$\.(.+)`", text):
         unit = "characters" if too_long[1] == "str" else "items"
-        return f"The value of '{too_long[3]}' is too long. The limit is {int(too_long[2]):,} {unit}."
-    return f"The request is not valid: {text}."
+        subject = "The pattern" if too_long[3] == "pattern" else f"The value of '{too_long[3]}'"
+        message = f"{subject} is too long. The limit is {int(too_long[2]):,} {unit}."
+        return RequestError(errors.make_error("bad-request", message))
+    return _bad_request(f"The request is not valid: {text}.")
 
 
 def _bad_request(message: str) -> RequestError:

@@ -185,7 +185,8 @@ def diff_decoded(old: bytes, new: bytes, sides: Sequence[Json], decoder: str) ->
     else:
         # Below a number, its decoder lists other readings, which are not lines of the value.
         old_text, new_text = (
-            side["text"].partition("\n")[0] if side["decoder"] == "number" else format_decoded(side) for side in sides
+            side["text"].partition("\n")[0] if side["decoder"] == "number" else side["text"] or side["hex"] or ""
+            for side in sides
         )
     if decoder == "auto" and any(side["text"] is None for side in sides):
         # Show both values in one form. Text in an unknown encoding, such as Latin-1, still has lines.
@@ -193,14 +194,17 @@ def diff_decoded(old: bytes, new: bytes, sides: Sequence[Json], decoder: str) ->
             old_text, new_text = (side["hex"] or data.hex() for side, data in zip(sides, (old, new), strict=True))
         else:
             old_text, new_text = (data.decode(errors="backslashreplace") for data in (old, new))
-    diff = format_diff(old_text, new_text)
+    # A warning belongs to this diff, and can be the same for both sides.
+    warnings = [] if decoder == "text" else [f"({side['warning']})" for side in sides if side["warning"]]
+    diff = "\n".join(filter(None, [*dict.fromkeys(warnings), format_diff(old_text, new_text)]))
+    start = len(os.path.commonprefix([old, new])) // BYTES_PER_LINE * BYTES_PER_LINE
+    byte_lines = [f"-{_format_bytes_from(old, start)}", f"+{_format_bytes_from(new, start)}"]
     if _normalize_appearance(old_text) == _normalize_appearance(new_text):
         finding = "The values look the same, but their bytes differ"
-        byte_lines = []
+        if not warnings:  # Otherwise the difference may be in the part that is not shown.
+            byte_lines = []
     elif old and new and _list_encodings(old, sides[0]) != _list_encodings(new, sides[1]):
         finding = "The encoding changes too"
-        start = len(os.path.commonprefix([old, new])) // BYTES_PER_LINE * BYTES_PER_LINE
-        byte_lines = [f"-{_format_bytes_from(old, start)}", f"+{_format_bytes_from(new, start)}"]
     else:
         return diff
     summary = f"({finding}: {_describe_value(old, sides[0])}, then {_describe_value(new, sides[1])}.)"
@@ -225,7 +229,7 @@ def _normalize_appearance(text: str) -> list[str]:
 def _describe_value(data: bytes, decoded: Json) -> str:
     layers = " in ".join(layer["label"] for layer in decoded["layers"][::-1])
     suffix = " with a byte order mark" if data.startswith(codecs.BOM_UTF8) else ""
-    return f"{format_count(len(data), 'byte')} of {layers}{suffix}"
+    return f"{format_count(len(data), 'byte')} of {'binary data' if layers == 'bytes' else layers}{suffix}"
 
 
 def encode_data(data: bytes) -> Json:

@@ -44,11 +44,12 @@ class InvalidExportError(ValueError):
         self.line = line
 
 
-class EmptyExportError(InvalidExportError):
-    """Raised for a file that is valid apart from having no znodes."""
+class UnusableExportError(InvalidExportError):
+    """Raised for a valid file that is empty or exceeds a limit. ``reason`` consists of complete sentences."""
 
-    def __init__(self) -> None:
-        super().__init__(1, "the file has no znodes.")
+    def __init__(self, reason: str = "The file has no znodes.") -> None:
+        super().__init__(1, reason)
+        self.reason = reason
 
 
 class Header(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -315,7 +316,7 @@ class ExportReader:
                 self._line_number, f"the trailer declares {trailer.znodes:,} znodes, but the file has {count:,}."
             )
         if not count:
-            raise EmptyExportError
+            raise UnusableExportError
         if trailer.sha256 not in ("", self._digest.hexdigest(), self._normalized_digest.hexdigest()):
             message = "checksum mismatch. If you edited the file, remove sha256 from this line."
             raise InvalidExportError(self._line_number, message)

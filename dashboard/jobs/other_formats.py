@@ -12,7 +12,7 @@ from typing import Literal, NamedTuple
 
 import msgspec
 
-from dashboard.jobs.export_format import EmptyExportError, InvalidExportError, check_data_length, check_relative_path
+from dashboard.jobs.export_format import InvalidExportError, UnusableExportError, check_data_length, check_relative_path
 from dashboard.jobs.new_acls import Tally
 from dashboard.jobs.subtree import ZnodeItem, join_path, name_of, parent_of, sort_key
 from zkbridge.protocol.editing import AclEntry
@@ -76,7 +76,7 @@ class ZnodeCollector(dict[str, ZnodeItem]):
     def sorted_with_ancestors(self) -> list[ZnodeItem]:
         """Add the missing ancestors and return all znodes, parents first."""
         if not self:
-            raise EmptyExportError
+            raise UnusableExportError
         for path in list(self):
             while path:
                 path = parent_of(path)
@@ -189,7 +189,8 @@ def _parse_zoonavigator(lines: Iterable[bytes]) -> list[ZnodeItem]:
     try:
         trees = msgspec.json.decode(content, type=list[_Tree])
     except RecursionError:
-        raise InvalidExportError(1, "its znodes are nested too deeply. Export and import them in parts.") from None
+        reason = "The znodes of this ZooNavigator file are nested too deeply. The limit is about 480 levels."
+        raise UnusableExportError(reason) from None
     except ValueError as error:
         raise InvalidExportError(1, f"invalid ZooNavigator export: {error}.") from None
     znodes = ZnodeCollector()

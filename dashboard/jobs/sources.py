@@ -17,7 +17,7 @@ from msgspec.structs import replace
 
 from dashboard.jobs import other_formats
 from dashboard.jobs.context import BridgeClient, JobFailedError
-from dashboard.jobs.export_format import MAX_LINE_BYTES, EmptyExportError, ExportReader, InvalidExportError
+from dashboard.jobs.export_format import MAX_LINE_BYTES, ExportReader, InvalidExportError, UnusableExportError
 from dashboard.jobs.subtree import ZnodeItem, is_below, join_path, relative_path, withhold_digests
 from zkbridge.protocol.base import ErrorInfo
 
@@ -192,8 +192,8 @@ class FileSource:
                         yield item
                     elif item.path == self._directory or is_below(item.path, self._directory):
                         yield replace(item, path=relative_path(item.path, self._directory))
-        except EmptyExportError:
-            raise JobFailedError(ErrorInfo("bad-request", "The file has no znodes.")) from None
+        except UnusableExportError as error:
+            raise JobFailedError(ErrorInfo("bad-request", error.reason)) from None
         except InvalidExportError as error:
             error_info = ErrorInfo("bad-request", f"Invalid export file. {error}", KNOWN_FORMATS_HINT)
             raise JobFailedError(error_info) from None
@@ -215,7 +215,7 @@ class FileSource:
             first_line = next(lines, b"").removeprefix(BOM_UTF8)
             blank_count += 1
         if not first_line:
-            raise EmptyExportError
+            raise UnusableExportError
         if first_line[TAR_MAGIC_OFFSET:].startswith(TAR_MAGIC):
             raise InvalidExportError(1, "the file is a tar archive. Extract it, and use the directory.")
         if first_line.startswith(BOM_UTF16_LE):  # Windows PowerShell's > writes this.
@@ -260,7 +260,7 @@ class FileSource:
                 self._bytes_read += len(line)
                 if self._bytes_read > settings.MAX_UPLOAD:
                     limit = f"{settings.MAX_UPLOAD:,} bytes (ZOOSCOPE_MAX_UPLOAD_BYTES)"
-                    raise InvalidExportError(line_number, f"the decompressed file exceeds {limit} at this line.")
+                    raise UnusableExportError(f"The decompressed file exceeds {limit}.")
                 yield line
                 line_number += 1
         except (EOFError, gzip.BadGzipFile, zlib.error):

@@ -79,7 +79,8 @@ def withhold(result: T, readable: tuple[str, ...]) -> T:
 def _withhold_change(change: PastChange, readable: tuple[str, ...]) -> PastChange:
     if change.kind not in ("created", "data") or is_covered(readable, change.path):
         return change
-    return replace(change, data=None, missing_reason="not-permitted", previous=None)
+    previous = change.previous and replace(change.previous, data=None, missing_reason="not-permitted")
+    return replace(change, data=None, missing_reason="not-permitted", previous=previous)
 
 
 def _withhold_entry(entry: SubtreeEntry, readable: tuple[str, ...]) -> SubtreeEntry:

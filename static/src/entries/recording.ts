@@ -22,9 +22,12 @@ async function play(root: HTMLElement, data: Element): Promise<void> {
   data.remove();
   // If the file is truncated, the placeholder in recording.html stays visible.
   if (!file) return;
-  const { cluster, from, to, label, at: requestedStartAt, overview } = file.header;
+  const { cluster, from, to, label, subtree, at: requestedStartAt, overview } = file.header;
   document.title = `${cluster}, recorded ${formatTimestamp(from)} · Zooscope`;
   root.dataset["label"] = label;
+  if (subtree === null) root.dataset["treeNote"] = "This recording was saved without znodes.";
+  else if (subtree !== "/")
+    root.dataset["treeNote"] = `This recording has only ${subtree}. The other children of its ancestors are missing.`;
   start(root, {
     // There is no backend, so the WebSocket is replaced with a stub that never connects.
     socket: () => ({ send: () => false, start: () => {}, state: { kind: "refused", since: to, reason: "" } }),

@@ -12,6 +12,8 @@ interface Header {
   version: string;
   cluster: string;
   label: string;
+  /** The part of the tree that the file has, or null if it was saved without znodes. */
+  subtree: string | null;
   /** The recorded range, in ms since the epoch. */
   from: number;
   to: number;

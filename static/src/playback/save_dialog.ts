@@ -12,6 +12,7 @@ import { checkbox, textField } from "../ui/form_fields";
 import { formatExactTime, parsePointInTime } from "./point_in_time";
 import type { Recording } from "./recording";
 import type { TimeWindow } from "./time_scale";
+import "./save_dialog.css";
 
 /** The default range extends this far before and after the displayed time. */
 const DEFAULT_MARGIN_MS = 300_000;
@@ -91,7 +92,9 @@ export class SaveDialog extends Dialog {
   }
 
   private get pathError(): string {
-    return this.includesZnodes ? getPathError(this.path) : "";
+    if (!this.includesZnodes) return "";
+    if (this.path !== ROOT || this.znodeCount <= MAX_ZNODES) return getPathError(this.path);
+    return `A file can have ${formatCount(MAX_ZNODES)} of the ${pluralize(this.znodeCount, "znode")}. Enter a subtree.`;
   }
 
   private get estimatedBytes(): number {
@@ -123,7 +126,7 @@ export class SaveDialog extends Dialog {
       query: {
         ...this.range!,
         at: isShowingPast ? displayedTime : undefined,
-        data: this.includesData,
+        data: this.includesData && this.includesZnodes,
         znodes: this.includesZnodes,
         path: this.includesZnodes ? this.path : ROOT,
       },
@@ -138,15 +141,16 @@ export class SaveDialog extends Dialog {
     const overview = this.estimate.value;
     // `change_counts` is a histogram of the changes. `loadOverview` requests a single bucket, which holds their total.
     const changeCount = overview?.change_counts[0] ?? 0;
-    const size = formatBytes(this.estimatedBytes);
-    const isWholeTree = this.includesZnodes && this.path === ROOT;
-    const summary = isWholeTree ? `About ${size}, with ${pluralize(changeCount, "change")}.` : `Up to about ${size}.`;
-    const estimate = overview ? html`<b>${summary}</b> ` : nothing;
+    // The size of a subtree is not known.
+    const hasEstimate = overview && this.includesZnodes && this.path === ROOT && !this.pathError;
+    const estimate = hasEstimate
+      ? html`<b>About ${formatBytes(this.estimatedBytes)}, with ${pluralize(changeCount, "change")}.</b> `
+      : nothing;
     const isLab = this.initialView.status?.lab;
     const fields = html`<h2 id="dialog-title">Save recording</h2>
       <p>Saves a standalone HTML file that plays offline in any browser.</p>
-      ${this.renderTimeField("From", "from")} ${this.renderTimeField("To", "to")} ${this.renderZnodeChoice()}
-      ${isLab ? nothing : this.renderDataChoice()}
+      <div class="save-range">${this.renderTimeField("From", "from")} ${this.renderTimeField("To", "to")}</div>
+      ${this.renderZnodeChoice()} ${isLab || !this.includesZnodes ? nothing : this.renderDataChoice()}
       ${note("plain", html`${estimate}${isLab ? LAB_CONTENT_NOTE : CONTENT_NOTE}`)}
       ${this.form.isSubmitting ? html`<p role="status">${this.renderProgress()}</p>` : nothing}`;
     return this.form.render(fields, { label: "Save" });
@@ -170,18 +174,16 @@ export class SaveDialog extends Dialog {
   }
 
   private renderZnodeChoice(): TemplateResult {
-    const description = "Servers, applications, health and events are always included.";
+    const onChange = (checked: boolean) => (this.includesZnodes = checked);
     const choice = checkbox(
       "Include znodes",
-      description,
+      "The tree and its changes. Events name other paths too.",
       this.includesZnodes,
-      (checked) => (this.includesZnodes = checked),
+      onChange,
     );
-    const tooLarge = `The tree has ${pluralize(this.znodeCount, "znode")}, and a file can have ${formatCount(MAX_ZNODES)}. Enter a subtree.`;
     const pathField = textField({
       label: "Subtree",
       value: this.path,
-      hint: this.znodeCount > MAX_ZNODES ? tooLarge : "",
       error: this.pathError,
       onInput: (value) => (this.path = value),
     });

@@ -1,6 +1,6 @@
-"""Time every client command and its endpoint on a tree of a usual size, and on one of ten times that size.
+"""Time the client commands and their endpoints on a tree of a usual size, and on one of ten times that size.
 
-The history has one write for each znode. Three environment variables change the run:
+Directories and backups have parts of their own. The history has one write for each znode. These change the run:
 
 - BREADTH_ZNODES: the usual size.
 - BREADTH_SHAPE: a key of `SHAPES`.
@@ -93,7 +93,7 @@ def format_time(time_ms: int) -> str:
     return datetime.fromtimestamp(time_ms / 1000, UTC).isoformat()
 
 
-def list_rows(zooscope: Zooscope, leaf: str, early_ms: int, late_ms: int) -> list[Row]:
+def list_rows(zooscope: Zooscope, hosts: str, leaf: str, early_ms: int, late_ms: int) -> list[Row]:
     api, home = zooscope.admin, zooscope.cli.home
     early, late = format_time(early_ms), format_time(late_ms)
 
@@ -112,6 +112,8 @@ def list_rows(zooscope: Zooscope, leaf: str, early_ms: int, late_ms: int) -> lis
         return lambda: api.try_get("/api/subtree", path=path).get("exists") or cli(f"cp {ROOT} {path} --yes")()
 
     export, remove = cli(f"cp {ROOT} file:{home}/export --yes"), cli("rm -r /moved --yes")
+    text = {"encoding": "text", "value": '{"id": 1}'}
+    latest = {"path": ROOT, "recursive": "true", "latest": "true", "limit": 100}
     period = {"from": early_ms, "to": late_ms + 10_000}
     return [
         Row("status", partial(zooscope.cli.run, "status")),
@@ -127,24 +129,30 @@ def list_rows(zooscope: Zooscope, leaf: str, early_ms: int, late_ms: int) -> lis
         Row("tree", cli(f"tree {ROOT}"), READS),
         Row("GET /subtree", get("subtree", path=ROOT)),
         Row("GET /search", get("search", q="item-77")),
-        Row("find --name", cli(f"find {ROOT} --name '*m-777'")),
+        Row("GET /search and get", lambda: (get("search", q="item-77")(), cli(f"get {leaf}")())),
+        Row("find --name", cli(f"find {ROOT} --name '*m-777'"), "GET /search and get", 1.5),
+        Row("GET /find", get("find", path=ROOT, pattern="*m-777"), "GET /search"),
+        Row("find --at", cli(f"find {ROOT} --name '*m-777' --at {early}"), READS),
         Row("find --data", cli(f"find {ROOT} --data ': 777,'"), READS),
         Row("events", cli("events")),
         Row("history", cli(f"history {ROOT} -r")),
-        Row("GET /history", get("history", path=ROOT, recursive="true", latest="true", limit=100)),
+        Row("GET /history", get("history", **latest)),
+        Row("GET /history?previous", get("history", **latest, previous="true")),
+        Row("POST /decode-batch", partial(api.post, "/api/decode-batch", {"values": [{"data": text}] * 200})),
         Row("history --diff", cli(f"history {ROOT} -r --diff"), START, 1),
         Row("history --no-routine", cli(f"history {ROOT} -r --no-routine")),
         Row("diff --since", cli(f"diff {ROOT} --since {early} --no-acl", 1), READS),
         Row("GET /history/diff", get("history/diff", path=ROOT, **period), READS),
         Row("GET /recording/file", get("recording/file", **period, path=leaf.rpartition("/")[0])),
         Row("export", export, READS, 2),
+        Row("GET /export", get("export", path=ROOT), READS),
         Row("export --at", partial(export_past, early), READS),
         Row("export --at, two readers", partial(export_past, early, late), "export --at", 2),
         Row("diff with an export", cli(f"diff {ROOT} file:{home}/export"), READS, prepare=export),
         Row("import", cli(f"cp file:{home}/export /imported --yes"), CREATION, prepare=export),
         Row("cp", cli(f"cp {ROOT} /copy --yes"), CREATION, 4),
         Row("diff", cli(f"diff {ROOT} /copy"), READS_TWICE, 2, make_copy("/copy")),
-        Row("mv", cli("mv /copy /moved --yes"), CREATION, prepare=make_copy("/copy")),
+        Row("mv", cli("mv /copy /moved --yes"), "cp", 2, make_copy("/copy")),
         Row(
             "acl set -R",
             cli(f"acl set -R /moved {NEW_ACL} --yes"),
@@ -152,11 +160,13 @@ def list_rows(zooscope: Zooscope, leaf: str, early_ms: int, late_ms: int) -> lis
             0.5,
             make_copy("/moved"),
         ),
+        Row("rm --name, dry run", cli(f"rm {ROOT} --name '*0' -r --dry-run"), READS),
         Row("rm -r", remove, CREATION, prepare=make_copy("/moved")),
         Row("restore", cli("restore /moved --yes"), CREATION, prepare=lambda: (make_copy("/moved")(), remove())),
         Row("create", cli("create /single --yes")),
         Row("set", cli(f"set {leaf} new --yes")),
         Row("jobs list", cli("jobs list")),
+        Row("doctor", partial(zooscope.cli.run, f"doctor --zookeeper {hosts}"), READS),
     ]
 
 
@@ -195,7 +205,7 @@ def measure(count: int) -> list[tuple[Row, Cost, Cost]]:
             early_ms = round(time.time() * 1000)
             write_znodes(client, make_values(paths, 1), lambda transaction, znode: transaction.set_data(*znode))
             wait_for_history(zooscope.admin)
-            rows = list_rows(zooscope, paths[-1], early_ms, round(time.time() * 1000))
+            rows = list_rows(zooscope, ensemble.hosts, paths[-1], early_ms, round(time.time() * 1000))
             rows = [row for row in rows if re.search(os.environ.get("BREADTH_ROWS", ""), row.name)]
             costs: dict[str, Cost] = {}
             for row in rows:

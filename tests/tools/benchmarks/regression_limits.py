@@ -33,8 +33,13 @@ REGRESSION_LIMITS: dict[str, float] = {
     "200 viewers, 1,000 changes/s, bridge to socket p50": math.inf,
     "1 MB of XML, key press to frame p95": math.inf,
     "1 MB of JSON, key press to frame p95": math.inf,
-    # These rows of the part "breadth" run once, and their baselines vary severalfold on one machine.
-    **dict.fromkeys(("history --diff", "export --at, two readers", "cp", "acl set -R"), math.inf),
+    # These rows of the part "breadth" run once, so their limits leave more room.
+    "history --diff": 3,  # 0.74
+    "find --name": 3,  # 0.96
+    "export --at, two readers": 3,  # 1.7
+    "cp": 60,  # 37
+    "mv": 5,  # 1.9
+    "acl set -R": 1.5,  # 0.69
     # This ratio depends mostly on TreeCache's time. The comparison with the bare loop fails if the load gets slower.
     "initial load beside another client": math.inf,
 }

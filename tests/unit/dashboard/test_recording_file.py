@@ -72,7 +72,7 @@ async def test_download_requires_export_permission_and_limits_size(
     )
     rejected = await operator.browser.get("/api/recording/file?from=0&to=36000000")
     assert problem(rejected) == "too-large"
-    assert "60 minutes" in rejected.json()["problem"]["hint"]
+    assert "1 h" in rejected.json()["problem"]["hint"]
 
 
 async def test_file_ends_where_the_recording_has_stopped(recording_hub: FakeHub, operator: SignedInUser) -> None:
@@ -96,3 +96,13 @@ async def test_file_without_data_masks_passwords_in_names(
     response = await operator.browser.get(f"/api/recording/file?from=13&to=18&data={data}")
     _, *lines, _ = b"".join([part async for part in response.streaming_content]).decode().partition(">")[2].split()
     assert ["S3CR3T" in str(decode_line(line)) for line in lines] == [data == "true"] * 2
+
+
+@pytest.mark.parametrize(("query", "subtree", "name"), [("path=/a", "/a", "a"), ("znodes=false", None, "no-znodes")])
+async def test_file_names_its_part_of_the_tree(
+    recording_hub: FakeHub, operator: SignedInUser, query: str, subtree: str | None, name: str
+) -> None:
+    response = await operator.browser.get(f"/api/recording/file?from=13&to=18&{query}")
+    header, *_ = b"".join([part async for part in response.streaming_content]).decode().partition(">")[2].split()
+    assert decode_line(header)["subtree"] == subtree
+    assert f"zooscope-{name}-" in response["Content-Disposition"]

@@ -2,30 +2,29 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Hashable
 from typing import Generic, NamedTuple, TypeVar
 
 import duckdb
 
-from zkbridge.features.history.change_tables import query_int
-
 MAX_TABLES = 8
-# The newest table stays whatever its size.
-MAX_TOTAL_ROWS = 1_000_000
+# A reader that has not come back within this time has probably gone. If it has not, its table is built again.
+IDLE_SECONDS = 60.0
 
 T = TypeVar("T")
 
 
 class CachedTable(NamedTuple, Generic[T]):
     name: str
-    row_count: int
+    read_at: float
     details: T
 
 
 class TableCache(Generic[T]):
     """Take over the temporary table ``scratch_name`` each time that it has been built.
 
-    Call `store` outside a transaction, because a rollback would undo the renaming.
+    Call all methods but `find` outside a transaction, because a rollback would undo their changes.
     """
 
     def __init__(self, database: duckdb.DuckDBPyConnection, scratch_name: str) -> None:
@@ -37,7 +36,7 @@ class TableCache(Generic[T]):
 
     def find(self, key: Hashable) -> CachedTable[T] | None:
         if (table := self._tables.pop(key, None)) is not None:
-            self._tables[key] = table
+            self._tables[key] = table._replace(read_at=time.monotonic())
         return table
 
     def store(self, key: Hashable, details: T) -> None:
@@ -45,12 +44,14 @@ class TableCache(Generic[T]):
         self._stored_count += 1
         name = f"{self._scratch_name}_{self._stored_count}"
         self._database.execute(f"ALTER TABLE {self._scratch_name} RENAME TO {name}")
-        tables = self._tables
-        tables[key] = CachedTable(name, query_int(self._database, f"SELECT count(*) FROM {name}"), details)
-        while len(tables) > 1 and (
-            len(tables) > MAX_TABLES or sum(table.row_count for table in tables.values()) > MAX_TOTAL_ROWS
-        ):
-            self.discard(next(iter(tables)))
+        self._tables[key] = CachedTable(name, time.monotonic(), details)
+        if len(self._tables) > MAX_TABLES:
+            self.discard(next(iter(self._tables)))
+        self.discard_idle()
+
+    def discard_idle(self) -> None:
+        for key in [key for key, table in self._tables.items() if time.monotonic() - table.read_at > IDLE_SECONDS]:
+            self.discard(key)
 
     def discard(self, key: Hashable) -> None:
         if (table := self._tables.pop(key, None)) is not None:

@@ -14,6 +14,7 @@ from itertools import groupby
 
 import msgspec
 
+from zkbridge.common.abbreviation import abbreviate_path
 from zkbridge.features.applications.detector import OrderedGroupDetector
 from zkbridge.features.history.change_queries import ChangeQueries
 from zkbridge.features.history.messages import Counters, LogEntry, ReadTreeAndChanges, Row, TreeAndChanges
@@ -57,6 +58,8 @@ MAX_DATA_BYTES = 20_000_000
 
 END_OF_TIME_MS = 10**15
 
+NO_SUBTREE = "The history has no znode at this path in this time range."
+
 
 # This must match the limit that the front end uses when it subscribes to the `changes` topic.
 CHANGES_TOPIC_LIMIT = 1_000
@@ -93,7 +96,10 @@ class TreePlaybackCommands:
         Raises:
             CommandError: The range is too large or unavailable, or read access to its values cannot be checked.
         """
-        validate_path(request.path or "/")
+        root = request.path
+        validate_path(root or "/")
+        if root and self._access.hidden.hides(root):  # The counts below would reveal it.
+            raise CommandError("no-znode", NO_SUBTREE)
         first_ms, last_ms = (int(min(max(time_ms, 0.0), END_OF_TIME_MS)) for time_ms in (request.since, request.until))
         max_value_bytes = znode_topic.MAX_PREVIEW_BYTES if request.include_data else 0
         limits = MAX_ZNODES, MAX_CHANGES, max_value_bytes, MAX_DATA_BYTES
@@ -108,13 +114,14 @@ class TreePlaybackCommands:
             ("changes", recording.change_count, MAX_CHANGES),
         ):
             if count > limit:
-                message = f"This time range has {count:,} {noun}. The limit for a recording file is {limit:,}."
+                subject = abbreviate_path(root) if root and root != "/" else "The tree"
+                message = f"{subject} has {count:,} {noun} in this time range. A recording file can have {limit:,}."
                 shorter = "a shorter time range or " if noun == "changes" else ""
                 raise CommandError("too-large", message, f"Choose {shorter}a smaller subtree, or leave the znodes out.")
         rows = [*recording.tree, *recording.rows]
         shown_paths = (path for path in map(_path_of, rows) if not self._access.hidden.hides(path))
-        if (root := request.path) and root != "/" and not any(covers(root, path) for path in shown_paths):
-            raise CommandError("no-znode", "The history has no znode at this path in this time range.")
+        if root and root != "/" and not any(covers(root, path) for path in shown_paths):
+            raise CommandError("no-znode", NO_SUBTREE)
         writes = [locate_row(row) for row in rows if row.data]
         values = await self._access.check(ReadValues(), writes, SUBTREE_ACL_CHECK_TIMEOUT_SECONDS)
         if not values.is_live:
@@ -126,16 +133,17 @@ class TreePlaybackCommands:
             if row.znode_kind == "ephemeral"
         }
         # Replaying is CPU-bound, and would block the event loop.
-        return await asyncio.to_thread(self._replay, recording, values, names, first_ms)
+        return await asyncio.to_thread(self._replay, recording, values, names, first_ms, root)
 
     def _replay(
-        self, recording: TreeAndChanges, values: CheckedValues, names: Mapping[int, str], at_ms: int
+        self, recording: TreeAndChanges, values: CheckedValues, names: Mapping[int, str], at_ms: int, root: Path | None
     ) -> RecordedTree:
         def is_shown(row: Row) -> bool:
             return row.kind == "gap" or not values.hidden.hides(_path_of(row))
 
         def withhold_value(row: Row) -> Row:
-            is_withheld = row.data and values.get_missing_reason(locate_row(row), row.missing)
+            is_ancestor = root is None or not covers(root, _path_of(row))
+            is_withheld = row.data and (is_ancestor or values.get_missing_reason(locate_row(row), row.missing))
             return msgspec.structs.replace(row, data=None, missing="not-in-file") if is_withheld else row
 
         tree = [withhold_value(row) for row in _drop_superseded(recording.tree) if is_shown(row)]

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import time
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from itertools import islice
 from typing import Any
@@ -66,7 +67,8 @@ ACL_READ_BATCH_SIZE = 50  # A batch is held in memory, and an ACL can have a meg
 
 MAX_PAGE_BYTES = 1_000_000
 MAX_PAGE_ZNODES = 5_000
-MAX_PAGE_PAUSES = 100  # A page with a name pattern ends after this many steps of `YIELD_EVERY_ZNODES`.
+NAME_STEP_ZNODES = 2_000
+NAME_SCAN_SECONDS = 1.0  # A page with a name pattern ends after this long.
 ZNODE_OVERHEAD_BYTES = 200  # Counted toward the page size, in addition to the path and the data.
 
 TTL_MASK = (1 << 40) - 1  # A TTL znode stores its TTL in the low 40 bits of ephemeralOwner.
@@ -371,16 +373,16 @@ class SubtreeReadCommands(PageReader):
             walk = self._order.children_first(request.path, request.after)
         else:
             walk = self._order.parents_first(request.path, request.after, request.depth)
+        has_more = False
         if request.name_pattern:
             with contextlib.suppress(InvalidTopicError):  # Some regular expressions can match only one name at a time.
-                walk = self._skip_other_names(walk, Query(request.name_pattern, "data", request.name_syntax))
+                query = Query(request.name_pattern, "data", request.name_syntax)
+                paths, has_more = await self._find_names(walk, query, request.znodes)
+                walk = iter(paths)
         items: list[PageItem] = []
-        size_bytes = pause_count = 0
+        size_bytes = 0
         for path in walk:
             if path is None:
-                pause_count += 1
-                if items and pause_count > MAX_PAGE_PAUSES:
-                    return items, True
                 await asyncio.sleep(0)
                 continue
             znode = self._tree.get(path)
@@ -390,25 +392,25 @@ class SubtreeReadCommands(PageReader):
             if items and (size_bytes > request.bytes or len(items) >= request.znodes):
                 return items, True
             items.append(PageItem(path, znode, mirrored=znode))
-        return items, False
+        if has_more and not items:  # All have been deleted meanwhile, but the page needs a cursor.
+            return await self._select_page(request)
+        return items, has_more
 
-    def _skip_other_names(self, walk: Iterator[str | None], query: Query) -> Iterator[str | None]:
-        """Yield the paths that may match, those that are unreadable, and the ends of each step, as cursors."""
-        while True:
-            paths = []
-            for path in walk:
-                if path is None:
-                    yield None
-                    continue
-                paths.append(path)
-                if len(paths) == YIELD_EVERY_ZNODES:
-                    break
-            if not paths:
-                return
-            selected = {paths[index] for index in select_names(query, paths)}
-            selected |= {paths[0], paths[-1], *filter(self._tree.unreadable.__contains__, paths)}
-            yield from filter(selected.__contains__, paths)
-            yield None
+    async def _find_names(self, walk: Iterator[str | None], query: Query, limit: int) -> tuple[list[str], bool]:
+        """Return the paths that may match or are unreadable, and whether the walk goes on.
+
+        The ends of each step are included too, so that a page without a match has a cursor.
+        """
+        found: list[str] = []
+        deadline = time.monotonic() + NAME_SCAN_SECONDS
+        while paths := await _take_paths(walk, NAME_STEP_ZNODES):
+            # A complex expression can take seconds for one step.
+            indexes = await asyncio.to_thread(list[int], select_names(query, paths))
+            selected = {paths[index] for index in (0, *indexes, -1)}
+            found += [path for path in paths if path in selected or path in self._tree.unreadable]
+            if len(found) >= limit or time.monotonic() > deadline:
+                return found, True
+        return found, False
 
     async def _read_page(self, request: ReadSubtreePage) -> tuple[list[PageItem], bool]:
         """Select a page, and read its data and ACLs from the ensemble. Large ACLs end the page early."""
@@ -477,6 +479,18 @@ class SubtreeTotals(msgspec.Struct):
             zxid=zxid,
             stale_since=stale_since,
         )
+
+
+async def _take_paths(walk: Iterator[str | None], count: int) -> list[str]:
+    paths = []
+    for path in walk:
+        if path is None:
+            await asyncio.sleep(0)
+            continue
+        paths.append(path)
+        if len(paths) == count:
+            break
+    return paths
 
 
 def validate_page_request(request: ReadSubtreePage) -> None:

@@ -1,8 +1,10 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { customElement, property } from "lit/decorators.js";
+import { escapeInvisible } from "../../format/names";
 import { isOnDemand } from "../../live/on_demand";
 import type { ErrorInfo } from "../../live/protocol";
 import { AppComponent } from "../../ui/app_component";
+import { note } from "../../ui/form";
 import { glyph, icon } from "../../ui/icons";
 import { rootBar } from "../znodes";
 import "./on_demand";
@@ -85,8 +87,11 @@ export class TreePanel extends AppComponent {
 
   protected override render(): TemplateResult {
     const error = this.playbackError;
+    // A recording file sets this if it has only a part of the tree.
+    const treeNote = this.closest<HTMLElement>("[data-tree-note]")?.dataset["treeNote"];
     return html`<section class="tree" aria-label="Znode tree">
       ${isOnDemand(this.view) ? html`<zs-on-demand-notice></zs-on-demand-notice>` : nothing}
+      ${treeNote ? note("unknown", escapeInvisible(treeNote)) : nothing}
       <zs-tree-search></zs-tree-search>
       ${this.view.page === "znodes" ? this.renderTableTop() : rootBar(this.view, this.services.znodeActions)}
       ${error ? html`<p class="tree-unavailable" role="status">${error.message} ${error.hint}</p>` : nothing}

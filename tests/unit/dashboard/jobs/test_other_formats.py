@@ -201,7 +201,7 @@ async def test_file_is_parsed_in_bounded_batches(monkeypatch: pytest.MonkeyPatch
 
 async def test_upload_limit_applies_to_decompressed_size(settings: Any) -> None:
     settings.MAX_UPLOAD = 300
-    assert numbers_in(await get_import_error(gzip.compress(LONG_EXPORT)))[-2:] == [3, 300]
+    assert numbers_in(await get_import_error(gzip.compress(LONG_EXPORT)))[-2:] == [300]
 
 
 @pytest.mark.parametrize("content", [b"name,value\n", b'{"a": 1}\n', b"[section]\n", b"---\na: 1\n", b"PK\x03\x04"])

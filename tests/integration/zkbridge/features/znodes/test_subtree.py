@@ -372,8 +372,8 @@ async def test_job_reuses_only_the_acls_that_have_not_changed(
 async def test_name_pattern_skips_other_znodes(
     ensemble: RunningEnsemble, monkeypatch: pytest.MonkeyPatch, pattern: str, syntax: str, count: int
 ) -> None:
-    monkeypatch.setattr(subtree_reader, "YIELD_EVERY_ZNODES", 20)
-    monkeypatch.setattr(subtree_reader, "MAX_PAGE_PAUSES", 0)
+    monkeypatch.setattr(subtree_reader, "NAME_STEP_ZNODES", 20)
+    monkeypatch.setattr(subtree_reader, "NAME_SCAN_SECONDS", 0)
     with ensemble.client() as client:
         paths = [client.create(f"/app/n{number:02}", makepath=True) for number in range(60)]
     async with running_mirror(ensemble.hosts) as mirrored:

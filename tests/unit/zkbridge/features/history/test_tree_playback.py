@@ -123,3 +123,17 @@ async def test_tree_above_the_limit_can_be_saved_in_part(tmp_path: Path, monkeyp
         ] == expected
     with pytest.raises(CommandError, match="no znode"):
         await exporter.playback.read(ReadTree(1_000, 5_000, path="/typo"))
+
+
+async def test_subtree_has_no_values_of_its_ancestors(tmp_path: Path) -> None:
+    exporter = PastTopics(tmp_path)
+    rows = [row(10, "created", "/", b"root"), row(11, "created", "/a", b"above"), row(12, "created", "/a/b", b"old")]
+    rows += [row(2_000, "data", "/a", b"above again"), row(2_001, "data", "/a/b", b"new")]
+    exporter.store.writer.append([Row(0, GAP_NUMBER, 5, "gap"), *rows], 60_000)
+    log = read_log(await exporter.playback.read(ReadTree(1_000, 5_000, include_data=True, path="/a/b")))
+    assert [(change.path, change.data) for change in log] == [
+        ("/", None),
+        ("/a", None),
+        ("/a/b", b"old"),
+        ("/a/b", b"new"),
+    ]
