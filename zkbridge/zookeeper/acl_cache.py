@@ -65,13 +65,13 @@ class AclCache:
         self._jobs[job] = acls
         return acls
 
-    def make_room(self, acls: JobAcls) -> bool:
+    def ensure_capacity(self, acls: JobAcls) -> bool:
         """Drop other jobs' ACLs until there is room for another page, and return whether there is.
 
         A job never drops its own: each pass reads in the same order, so it would drop what it needs next.
         """
-        while sum(each.size_bytes for each in self._jobs.values()) >= MAX_CACHE_BYTES:
-            if (oldest := next((job for job, each in self._jobs.items() if each is not acls), None)) is None:
+        while sum(cached.size_bytes for cached in self._jobs.values()) >= MAX_CACHE_BYTES:
+            if (oldest := next((job for job, cached in self._jobs.items() if cached is not acls), None)) is None:
                 return False
             if (expiry := self._jobs.pop(oldest).expiry) is not None:
                 expiry.cancel()

@@ -427,7 +427,7 @@ class SubtreeReadCommands(PageReader):
                 item.acl = acls.get(item.path, item.znode)
         unread = [item for item in items if item.acl is None]
         count = await self._read_page_acls(items, request)
-        if acls is not None and acls.generation == session.generation and cache.make_room(acls):
+        if acls is not None and acls.generation == session.generation and cache.ensure_capacity(acls):
             for item in unread:
                 if item.acl is not None and not (item.deleted or item.znode.is_unreadable):
                     acls.add(item.path, item.znode, item.acl)

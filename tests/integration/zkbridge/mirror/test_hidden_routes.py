@@ -92,7 +92,7 @@ def requests_for(path: str) -> list[ApiRequest]:
         ("PUT", f"/api/acl?path={quoted}", {"acl": OPEN_ACL, "aversion": 0}),
         ("PUT", f"/api/acl?path={quoted}", {"acl": MASKED_ACL, "aversion": 0}),
         ("POST", "/api/decode", {"data": TEXT_DATA, "path": path}),
-        ("POST", "/api/decode-batch", {"values": [{"data": TEXT_DATA, "path": path}]}),
+        ("GET", f"/api/recording/file?path={quoted}&from=0&to=9999999999999", None),
         ("POST", "/api/jobs/delete", job_target),
         ("POST", "/api/jobs/delete-filtered", {"path": path, "pattern": "*", "dry_run": True}),
         ("POST", f"/api/jobs/upload?path={quoted}&delete_extra=true&dry_run=true", ZIP),

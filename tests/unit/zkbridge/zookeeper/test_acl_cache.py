@@ -23,8 +23,8 @@ async def test_full_cache_drops_other_jobs_and_then_stops_growing(monkeypatch: p
     cache = AclCache()
     cache.open("old", 1).add("/a", ZNODE, OPEN_ACL)
     new = cache.open("new", 1)
-    assert cache.make_room(new)
+    assert cache.ensure_capacity(new)
     assert cache.open("old", 1).get("/a", ZNODE) is None
     new.add("/a", ZNODE, OPEN_ACL)
-    assert not cache.make_room(new)
+    assert not cache.ensure_capacity(new)
     assert new.get("/a", ZNODE) == list(OPEN_ACL)
