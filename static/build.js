@@ -28,7 +28,7 @@ rmSync("dist", { recursive: true, force: true });
 mkdirSync("dist");
 buildDocumentation();
 // "file" must be last, because dashboard/cli/site.py takes its recording.html as the sign of a complete build.
-for (const mode of ["main", "pages", "phone", "login_link", "signed_in", "api_docs", "standalone", "file"]) {
+for (const mode of ["main", "pages", "phone", "login_link", "signed_in", "sign_in", "api_docs", "standalone", "file"]) {
   // A recording file has no server to poll.
   const hasLiveReload = process.argv.includes("--live-reload") && mode !== "file";
   await build({ mode, logLevel: "warn", plugins: hasLiveReload ? [liveReloadPlugin] : [] });

@@ -99,16 +99,18 @@ def csrf_failure(request: HttpRequest, reason: str = "") -> HttpResponse:
     """Lead to the sign-in form if a form was left open until its session ended. Its CSRF token has ended with it."""
     is_token_rejected = reason.startswith("CSRF ")  # Django's other reasons concern the Origin and Referer headers.
     if is_token_rejected and request.path_info == "/login":
-        error = "This form has expired, or your browser blocks cookies. Sign in again."
+        error = f"{errors.FORM_EXPIRED.message} Sign in again."
         return render_form(request, request.POST.get("next", ""), 403, error=error)
     is_link = request.path_info.startswith((*csrf.SIGN_IN_PATHS, "/api/"))
     if is_token_rejected and not is_link and SESSION_KEY not in request.session:
+        if request.path_info == "/logout":  # The user is signed out already.
+            return render_form(request, "", 401)
         return render_ended_session(request, 403)
     return errors.csrf_failure(request, reason)
 
 
 def render_ended_session(request: HttpRequest, status: int) -> HttpResponse:
-    """Answer a form with the sign-in form, which returns to the page of the form. The form's own URL may have none."""
+    """Answer a form with the sign-in form, which returns to the form's page. Its POST URL may not accept GET."""
     try:
         page_url = urlsplit(request.headers.get("Referer", ""))._replace(scheme="", netloc="").geturl()
     except ValueError:

@@ -65,6 +65,10 @@ CSRF_BAD_TOKEN = ErrorInfo(
     "Reload the page. If the error persists, sign in again or open a new link.",
 )
 
+FORM_EXPIRED = ErrorInfo(
+    "not-permitted", "This form has expired, or your browser blocks cookies.", "Open the page or the link again."
+)
+
 NOT_CONNECTED = ErrorInfo(
     "not-found", "Zooscope is not connected to a cluster yet.", "An admin can connect to one in the browser."
 )
@@ -121,7 +125,7 @@ def render_public_page(
 ) -> HttpResponse:
     """Render a page that doesn't require signing in. ``page`` names its front-end bundle."""
     try:
-        assets = load_assets(settings.STATIC_ROOT, page)
+        assets = load_assets(settings.STATIC_ROOT, "sign_in" if template in ("login.html", "invite.html") else page)
     except NotBuiltError:
         assets = Assets()
     cluster = clusters.get_cluster(request)
@@ -161,6 +165,8 @@ def permission_denied(request: HttpRequest, exception: Exception) -> HttpRespons
 
 def page_not_found(request: HttpRequest, exception: Exception) -> HttpResponse:
     is_of_unknown_cluster = request.path_info.startswith("/c/") and not clusters.is_named_in_url(request)
+    if is_of_unknown_cluster and (request.method != "GET" or "/api/" in request.path_info):
+        return json_response(NO_SUCH_CLUSTER)  # The request comes from a tab that is still open.
     return error_response(request, NO_SUCH_CLUSTER if is_of_unknown_cluster else "not-found")
 
 
@@ -186,6 +192,8 @@ def server_error(request: HttpRequest) -> HttpResponse:
 
 def csrf_failure(request: HttpRequest, reason: str = "") -> HttpResponse:
     error = CSRF_BAD_TOKEN if reason == CSRF_BAD_TOKEN.message else CSRF_BAD_ORIGIN
+    if reason.startswith("CSRF "):  # Django's other reasons concern the Origin and Referer headers.
+        error = FORM_EXPIRED
     logger.warning("CSRF check failed for a %s request: %.200r %s", request.method, reason, error.hint)
     response = error_response(request, error)
     if reason == CSRF_BAD_TOKEN.message and request.path_info == "/logout":

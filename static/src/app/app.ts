@@ -307,8 +307,7 @@ export class App {
       dispatch: (command) => this.dispatch(command),
       onChange,
     });
-    const [load] = performance.getEntriesByType("navigation") as PerformanceNavigationTiming[];
-    this.setFollowing(this.followOnLoad || (load?.type === "reload" && this.labController.following.isFollowing));
+    this.setFollowing(this.followOnLoad || this.labController.following.isFollowing);
     this.labController.shareRoute(this.route);
     this.labController.start();
     onChange();
@@ -317,7 +316,7 @@ export class App {
   /** Sets whether this page mirrors the lecturer's. */
   private setFollowing(isFollowing: boolean): void {
     this.followOnLoad = isFollowing;
-    if (this.labController) this.labController.following.isFollowing = isFollowing;
+    this.labController?.following.setFollowing(isFollowing);
   }
 
   private applyRoute(route: Route): void {

@@ -40,7 +40,7 @@ export function getConfirmation(request: ActionRequest, view: ViewState): Confir
   const { method, body, warning = "" } = request;
   if (method === "classroom.end")
     return buildConfirmation("End the class", [
-      "This closes the sessions of all phones. No phone can join until you allow joining again.",
+      "This closes the sessions of all phones, and ends any question and presentation. No phone can join until you allow joining again.",
     ]);
   if (method === RESET_LAB.method)
     return buildConfirmation(RESET_LAB.label, [

@@ -13,6 +13,7 @@ import type { Course } from "../playback/recording_file";
 import { sprite } from "../ui/icons";
 import { ThemeSwitcher } from "../ui/theme";
 import { isShortcutEvent } from "./keyboard";
+import { ignoreRepeatedClicks } from "../ui/double_click";
 import { loadLab } from "./lab_loader";
 import { createServices, provideServices } from "./services";
 import "./course.css";
@@ -62,6 +63,7 @@ class CourseProgress {
 }
 
 export async function showCourse(root: HTMLElement, course: Course): Promise<void> {
+  ignoreRepeatedClicks();
   const [lab] = await Promise.all([loadLab(), loadDiagram()]);
   new ThemeSwitcher(document.documentElement).start();
   setZxidNotation("epoch:counter");

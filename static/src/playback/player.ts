@@ -29,6 +29,7 @@ interface SeekTarget {
   afterEvent: boolean;
 }
 
+/** A longer delay between the first frame and the first tree is due to retention, and the frames are worth showing. */
 const MAX_STARTUP_MS = 10_000;
 
 export interface PlayerOptions {
@@ -157,7 +158,8 @@ export class Player {
     while (this.seekTarget) {
       const target = this.seekTarget;
       const isSuperseded = (): boolean => this.seekTarget !== target;
-      const segment = await loadWhenRecorded(this.segments, target.at, this.options.getServerNow, isSuperseded);
+      const isNotWorthWaiting = (): boolean => isSuperseded() || this.options.isRecordingFile === true;
+      const segment = await loadWhenRecorded(this.segments, target.at, this.options.getServerNow, isNotWorthWaiting);
       const hasGoneLive = this.at === null;
       if (hasGoneLive) break;
       if (!isSuperseded()) this.seekTarget = null;

@@ -89,9 +89,9 @@ const DAY_AND_TIME = /^(?:(.+?)(?:,\s*|\s+|(?<=\d)T))?(\d{1,2}):(\d\d)(?::(\d\d(
 
 /**
  * Parses "03:12", "yesterday 3:12:09.5", "3 Mar 03:12", "3 Mar 2025 03:12" or "2026-03-03 03:12". A time without a day
- * means its most recent occurrence. Returns null for invalid input.
+ * means its most recent occurrence, up to `lookaheadMs` after `now`. Returns null for invalid input.
  */
-export function parsePointInTime(text: string, now: number): number | null {
+export function parsePointInTime(text: string, now: number, lookaheadMs = 0): number | null {
   const match = DAY_AND_TIME.exec(text.trim());
   if (!match) return null;
   const [, day = "", hours = "", minutes = "", seconds = "0"] = match;
@@ -100,8 +100,8 @@ export function parsePointInTime(text: string, now: number): number | null {
   if (!date || Number(hours) > 23 || Number(minutes) > 59 || Number(seconds) >= 60) return null;
   date.setUTCHours(Number(hours), Number(minutes), 0, Number(seconds) * 1000);
   const meansMostRecent = day === "" || day.toLowerCase() === "last night";
-  if (meansMostRecent && fromWallClock(date) > now) date.setUTCDate(date.getUTCDate() - 1);
-  return fromWallClock(date);
+  if (meansMostRecent && fromWallClock(date) > now + lookaheadMs) date.setUTCDate(date.getUTCDate() - 1);
+  return Math.max(0, fromWallClock(date));
 }
 
 /** Parses the day part of a time. The UTC fields of the result hold the date in the selected time zone. */

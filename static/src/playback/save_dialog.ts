@@ -4,6 +4,7 @@ import { customElement, state } from "lit/decorators.js";
 import type { RecordingOverview } from "../api/endpoints";
 import { formatBytes, formatCount, pluralize } from "../format/numbers";
 import { getPathError, ROOT } from "../format/paths";
+import { formatTimestamp, isSameDay } from "../format/times";
 import type { ViewState } from "../live/view";
 import { Dialog } from "../ui/dialog";
 import { saveFile } from "../ui/download";
@@ -11,11 +12,12 @@ import { FormController, messageDialog, note } from "../ui/form";
 import { checkbox, textField } from "../ui/form_fields";
 import { formatExactTime, parsePointInTime } from "./point_in_time";
 import type { Recording } from "./recording";
-import type { TimeWindow } from "./time_scale";
+import { DAY_MS, type TimeWindow } from "./time_scale";
 import "./save_dialog.css";
 
 /** The default range extends this far before and after the displayed time. */
 const DEFAULT_MARGIN_MS = 300_000;
+const NEAR_FUTURE_MS = 3_600_000;
 const ESTIMATE_DEBOUNCE_MS = 300;
 /** The approximate size of the player, which is the code that every saved file contains in addition to its data. */
 const PLAYER_BYTES = 1_450_000;
@@ -78,11 +80,14 @@ export class SaveDialog extends Dialog {
 
   private get range(): TimeWindow | null {
     const from = this.parseTime(this.from);
-    // A bare time later today would mean yesterday. An end in the future means the present.
-    const end = this.parseTime(this.to);
-    const endToday = this.parseTime(`today ${this.to}`) ?? end;
-    const typedTo = from !== null && end !== null && end <= from ? endToday : end;
-    const to = typedTo && Math.min(typedTo, this.services.clock.read().serverNow);
+    // A bare end later today is in the future if it is near, or if the start is today. It then means the present.
+    const { serverNow } = this.services.clock.read();
+    const typedTo = parsePointInTime(
+      this.to,
+      serverNow,
+      from !== null && isSameDay(from, serverNow) ? DAY_MS : NEAR_FUTURE_MS,
+    );
+    const to = typedTo === null ? null : Math.min(typedTo, serverNow);
     // The fields have a precision of one second, so add 999 ms to include the whole last second.
     return from !== null && to !== null && from < to ? { from, to: to + 999 } : null;
   }
@@ -157,13 +162,18 @@ export class SaveDialog extends Dialog {
   }
 
   private renderTimeField(label: string, field: "from" | "to"): TemplateResult {
+    const { range } = this;
     let error = "";
     if (this.parseTime(this[field]) === null) error = "Enter a time, such as 03:12 or yesterday 03:12.";
-    else if (field === "to" && !this.range) error = "The end must be after the start.";
+    else if (field === "to" && !range) {
+      const isInFuture = (this.parseTime(this.from) ?? 0) > this.services.clock.read().serverNow;
+      error = isInFuture ? "The start is in the future." : "The end must be after the start.";
+    }
+    const hint = range ? formatTimestamp(range[field]) : "";
     const onInput = (value: string): void => {
       this[field] = value;
     };
-    return textField({ label, value: this[field], error, autofocus: field === "from", mono: false, onInput });
+    return textField({ label, value: this[field], error, hint, autofocus: field === "from", mono: false, onInput });
   }
 
   private renderProgress(): unknown {

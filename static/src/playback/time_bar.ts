@@ -6,7 +6,7 @@ import { AppComponent } from "../ui/app_component";
 import { ClockController } from "../ui/clock";
 import { icon } from "../ui/icons";
 import { SPEEDS } from "./player";
-import { formatDisplayedTime, formatReturnLabel, parsePointInTime } from "./point_in_time";
+import { formatDisplayedTime, formatReturnLabel, parsePointInTime, showsRecordingFile } from "./point_in_time";
 import type { TimeBarModel } from "./time_bar_model";
 import { DAY_MS, HOUR_MS, MINUTE_MS } from "./time_scale";
 import "./time_track";
@@ -117,7 +117,13 @@ export class TimeBar extends AppComponent {
     return html`
       ${iconButton("i-left", "Previous event", "Previous event (←)", () => this.stepToEvent(-1))} ${playButton}
       ${iconButton("i-right", "Next event", "Next event (→)", () => this.stepToEvent(1))}
-      <button type="button" class="btn-quiet time-speed" data-tooltip="Playback speed" @click=${this.cycleSpeed}>
+      <button
+        type="button"
+        class="btn-quiet time-speed"
+        data-repeatable
+        data-tooltip="Playback speed"
+        @click=${this.cycleSpeed}
+      >
         ${player.speed}×
       </button>
       ${this.renderSaveButton()} ${this.canReturnToPresent ? liveButton : nothing}
@@ -146,7 +152,9 @@ export class TimeBar extends AppComponent {
   private handleSubmit(event: SubmitEvent): void {
     event.preventDefault();
     const input = this.querySelector("input")!;
-    const at = parsePointInTime(input.value, this.view.serverNow);
+    // In a recording file, a bare time just after its end does not mean the day before.
+    const lookaheadMs = showsRecordingFile(this.view) ? 3_600_000 : 0;
+    const at = parsePointInTime(input.value, this.view.serverNow, lookaheadMs);
     if (at === null) {
       input.setCustomValidity("Enter a time, such as 03:12, yesterday 03:12 or 3 Mar 03:12:09.");
       input.reportValidity();

@@ -18,7 +18,7 @@ type Reply =
 const TIMEOUT_MS = 110_000;
 
 const NO_REPLY: Problem = { message: "Zooscope did not reply, so the outcome is unknown.", hint: "Reload the page." };
-const SIGNED_OUT: Problem = { message: "Your session has ended.", hint: "Sign in again in another tab, and retry." };
+const SIGNED_OUT: Problem = { message: "Your session has ended.", hint: "This tab keeps your input." };
 
 const describe = ({ message, hint = "" }: Problem): string => `${message} ${hint}`.trim();
 
@@ -58,6 +58,8 @@ export function enhanceConnectForm(form: HTMLFormElement): void {
     if ("location" in reply) location.assign(reply.location);
     else if ("problem" in reply) {
       show("failed", describe(reply.problem));
+      const link = { href: location.href, target: "_blank", textContent: "Sign in again in a new tab." };
+      if (reply.problem === SIGNED_OUT) output.append(" ", Object.assign(document.createElement("a"), link));
       showFieldErrors(form, reply.fields ?? {});
     } else if ("result" in reply) {
       const { error, http_status: status } = reply;

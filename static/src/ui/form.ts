@@ -9,6 +9,7 @@ import { truncateName } from "../format/truncated_names";
 import type { ErrorInfo } from "../live/protocol";
 import type { AppComponent } from "./app_component";
 import { icon } from "./icons";
+import { renderSignInLink } from "./sign_in_again";
 import "./form.css";
 
 const MAX_HEADING_PATH_LENGTH = 28;
@@ -35,7 +36,9 @@ export function errorNote(
     role="alert"
     data-tone=${error.code === "unknown" ? "unknown" : "problem"}
   >
-    ${icon("i-warn")}<span><b>${error.message}</b> ${error.hint ?? ""}</span>
+    ${icon("i-warn")}<span
+      ><b>${error.message}</b> ${error.code === "not-authenticated" ? renderSignInLink() : (error.hint ?? "")}</span
+    >
   </p>`;
 }
 

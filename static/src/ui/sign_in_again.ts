@@ -13,3 +13,8 @@ export function renderSignInAgain({ connection, status }: ViewState): unknown {
     <a class="link" href=${clusterUrl("/")} target="_blank">sign in again in a new tab</a>. This tab then continues,
     with any unsaved edits.`;
 }
+
+export function renderSignInLink(): unknown {
+  return html`<a class="link" href=${clusterUrl("/")} target="_blank">Sign in again in a new tab</a>, and then retry.
+    This tab keeps your input.`;
+}

@@ -86,9 +86,11 @@ def test_double_click_acts_once(operator: Page) -> None:
     for url in operator.find(".nav a:visible").evaluate_all("(links) => links.map(({ href }) => href)"):
         operator.open(url.removeprefix(operator.base_url)).tab.evaluate(COUNT_CLICKS_SCRIPT)
         controls = operator.find(":is(button, summary, [type=checkbox]):not([data-repeatable], :disabled):visible")
+        counts = []
         for box in controls.evaluate_all("(all) => all.map((each) => each.getBoundingClientRect().toJSON())"):
             operator.tab.mouse.dblclick(box["x"] + box["width"] / 2, box["y"] + box["height"] / 2)
-            assert operator.tab.evaluate("() => { const count = clickCount; clickCount = 0; return count; }") <= 1, url
+            counts.append(operator.tab.evaluate("() => { const count = clickCount; clickCount = 0; return count; }"))
+        assert max(counts) == 1, url  # A control outside the window gets no click.
 
     operator.open(znode_url("/lab")).button("Actions").last.click()
     operator.tab.get_by_role("menuitem", name="Export").click()
@@ -109,9 +111,11 @@ def test_ended_session_leads_to_the_sign_in_form(open_page: OpenPage, chromium: 
         is_sent_by_script = button.evaluate("({ form }) => form.matches('.connect-form')")
         button.click()
         expect(page.find("main")).to_contain_text("Your session has ended")
-        if not is_sent_by_script:
+        if is_sent_by_script:
+            expect(page.find("output a", "Sign in again")).to_be_visible()
+        else:
             expect(page.find("h1")).to_have_text("Sign in")
-            assert url.endswith(page.find("[name=next]").input_value())
+            expect(page.tab).to_have_url(url)  # A reload opens the page, and does not send the form again.
         page.tab.context.add_cookies(state["cookies"])
 
 

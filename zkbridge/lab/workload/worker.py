@@ -19,6 +19,7 @@ from typing import Any, Protocol
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException, NoNodeError, RolledBackError, RuntimeInconsistency
 from kazoo.interfaces import IAsyncResult
+from kazoo.protocol.states import EventType, WatchedEvent
 
 from zkbridge.lab.workload.model import (
     ASSIGN_PATH,
@@ -249,7 +250,7 @@ def _batches(tasks: Sequence[str]) -> Iterable[Sequence[str]]:
 # How many tasks are read with pipelined requests.
 PREFETCH_COUNT = 32
 
-# During a task, a worker checks this often whether it has lost its role or the task.
+# During a task, a worker checks this often whether it has lost its role.
 ROLE_CHECK_INTERVAL_SECONDS = 0.1
 
 
@@ -330,14 +331,23 @@ class Worker:
     def _simulate_work(self, task: str, seconds: float) -> bool:
         """Sleep for the task's duration. Return False as soon as the node loses this role, or the task is deleted."""
         deadline = time.monotonic() + seconds
-        # The worker does not wait for this request, so that it keeps working while it is disconnected.
-        stat: IAsyncResult | None = None
+        deleted = threading.Event()
+
+        def handle_event(event: WatchedEvent) -> None:
+            if event.type == EventType.DELETED:
+                deleted.set()
+
+        def handle_response(response: IAsyncResult) -> None:
+            if isinstance(response.exception, NoNodeError):
+                deleted.set()
+
+        if seconds > ROLE_CHECK_INTERVAL_SECONDS:
+            # The worker does not wait for this request, so that it keeps working while it is disconnected.
+            # Unlike `exists`, `get` leaves no watch behind on a task that is already gone.
+            self._client.get_async(join(self._assign_path, task), watch=handle_event).rawlink(handle_response)
         while self._is_current() and (remaining := deadline - time.monotonic()) > 0:
-            if stat is not None and stat.successful() and stat.value is None:
+            if deleted.wait(min(remaining, ROLE_CHECK_INTERVAL_SECONDS)):
                 return False
-            if remaining > ROLE_CHECK_INTERVAL_SECONDS and (stat is None or stat.ready()):
-                stat = self._client.exists_async(join(self._assign_path, task))
-            time.sleep(min(remaining, ROLE_CHECK_INTERVAL_SECONDS))
         return self._is_current()
 
     def build_completion(self, task: str) -> list[Operation]:

@@ -61,10 +61,14 @@ export class LabController {
 
   constructor(private readonly options: LabControllerOptions) {
     this.participation = new ClassParticipation(options.services.api, options.onChange);
+    // Only a reload keeps the role. A duplicated tab, or another user in this tab, must not inherit it.
+    const savedRole = new Preference("zooscope.class-role", "sessionStorage");
+    const [load] = performance.getEntriesByType("navigation") as PerformanceNavigationTiming[];
+    if (load?.type !== "reload") savedRole.save("none");
     this.following = new LecturerSync({
       publish: (url) => void this.runClassroomAction("show", { url }),
       navigate: (url) => options.applyRoute(parseRoute(new URL(url, location.origin))),
-      savedRole: new Preference("zooscope.class-role", "sessionStorage"),
+      savedRole,
     });
   }
 
@@ -124,7 +128,7 @@ export class LabController {
   private loadParticipationOnClassStart(classroom: Classroom | null): void {
     // `admission` is "open" or "closed" during a class, and empty otherwise.
     const hasClass = Boolean(classroom?.admission);
-    const mayLackVote = this.participation.ballot.mayLackVote(classroom?.question);
+    const mayLackVote = this.participation.ballot.noteQuestion(classroom?.question);
     if (hasClass && (!this.hasClass || mayLackVote)) void this.participation.load(this.options.isLecturer());
     this.hasClass = hasClass;
     this.options.onChange();

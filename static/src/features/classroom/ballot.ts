@@ -25,8 +25,8 @@ export class Ballot {
     if (question && answer) this.counted.set(question, answer);
   }
 
-  /** Returns whether the user may have voted on this question before the page was loaded. Each is reported once. */
-  mayLackVote(question: Question | undefined): boolean {
+  /** Remembers a question. Returns true if it is new to this page but already has votes, one of which may be the user's. */
+  noteQuestion(question: Question | undefined): boolean {
     if (!question || this.counted.has(question.id)) return false;
     this.counted.set(question.id, "");
     return countVotes(question) > 0;

@@ -7,6 +7,7 @@ import type { Preference } from "../../ui/preference";
 import "./following.css";
 
 const PUBLISH_DEBOUNCE_MS = 200;
+const ECHO_TIMEOUT_MS = 2_000;
 
 type Role = "leading" | "resuming" | "following" | "none";
 
@@ -32,8 +33,8 @@ export class LecturerSync {
   /** The URL that the class is assumed to have, so that it is not sent twice. */
   private publishedUrl = "";
   private debounceTimer: ReturnType<typeof setTimeout> | undefined;
-  /** Whether this tab has ended the presentation, and the class's state does not show that yet. */
-  private isStopping = false;
+  /** When this tab last ended the presentation. The class's state shows that a moment later. */
+  private stoppedAt = -Infinity;
 
   constructor(private readonly options: LecturerSyncOptions) {
     const saved = options.savedRole?.value;
@@ -47,11 +48,6 @@ export class LecturerSync {
 
   get isFollowing(): boolean {
     return this.role === "following";
-  }
-
-  /** Unlike `setFollowing`, this does not navigate. It has no effect on a lecturer who is presenting. */
-  set isFollowing(isFollowing: boolean) {
-    if (this.role === "none" || this.role === "following") this.setRole(isFollowing ? "following" : "none");
   }
 
   private setRole(role: Role): void {
@@ -71,8 +67,8 @@ export class LecturerSync {
       if (url) this.startPresentation();
     } else if (hasChanged && !url) {
       // The class has ended, or another tab has stopped the presentation.
-      if (this.isLeading && !this.isStopping) this.setRole("none");
-      this.isStopping = false;
+      const isEchoOfOwnStop = Date.now() - this.stoppedAt < ECHO_TIMEOUT_MS;
+      if (this.isLeading && !isEchoOfOwnStop) this.setRole("none");
     } else if (hasChanged && this.isFollowing) {
       this.options.navigate(url);
     }
@@ -94,19 +90,20 @@ export class LecturerSync {
   }
 
   setFollowing(isFollowing: boolean): void {
-    this.isFollowing = isFollowing;
+    if (this.role === "leading" || this.role === "resuming") return; // A presenter follows nobody.
+    this.setRole(isFollowing ? "following" : "none");
     if (isFollowing && this.url) this.options.navigate(this.url);
   }
 
   private startPresentation(): void {
-    // Compare with the class's actual URL, because another lecturer may have published one since this browser did.
-    this.publishedUrl = this.isStopping ? "" : this.url;
+    // Always publish, because another lecturer may have done so since this browser did.
+    this.publishedUrl = "";
     this.publishIfChanged(this.localUrl);
   }
 
   private endPresentation(): void {
     this.publishedUrl = "";
-    this.isStopping = this.url !== "";
+    this.stoppedAt = Date.now();
     // Publish even if another browser started the presentation. A browser that is still starting up sends nothing.
     const hasStartedUp = this.localUrl !== "";
     if (hasStartedUp) this.options.publish("");

@@ -9,7 +9,7 @@ import { clusterUrl } from "../../api/urls";
 import { formatCount, formatOrdinal } from "../../format/numbers";
 import type { Classroom, ErrorInfo, Participant, Question } from "../../live/protocol";
 import type { PhoneAction } from "./phone_session";
-import { countVotes, getQuestionText } from "./question_text";
+import { countVotes, getQuestionText, isLongQuestion } from "./question_text";
 import { formatPhoneZnode, getQueuePosition, type QueuePosition } from "./queue";
 import "./phone_page.css";
 
@@ -244,7 +244,8 @@ function renderDeparted(view: PhoneView, classroom: Classroom, phone: Participan
     }
     case "dismissed": {
       const canRejoin = classroom.admission === "open";
-      return [renderMessage("The class is over", "All sessions were closed."), canRejoin ? rejoin : nothing];
+      if (canRejoin) return [renderMessage("The class is open again", "Your previous session was closed."), rejoin];
+      return renderMessage("The class is over", "All sessions were closed.");
     }
     default:
       // The phone lost its session unintentionally ("asleep" or "lost"), so it rejoins automatically.
@@ -262,7 +263,7 @@ function renderPhoneQuestion(question: Question, answer: string, onAnswer: (opti
         ${label}
       </button>`,
   );
-  return html`<h1 class="phone-question">${getQuestionText(question)}</h1>
+  return html`<h1 class="phone-question" data-long=${isLongQuestion(question)}>${getQuestionText(question)}</h1>
     <div class="phone-options">${buttons}</div>
     <div class="phone-answered">
       <progress max=${Math.max(1, participantCount)} value=${voteCount} aria-hidden="true"></progress>

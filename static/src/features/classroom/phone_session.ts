@@ -84,7 +84,7 @@ export class PhoneSession {
     // `admission` is "open" or "closed" to new phones while the classroom is running, and empty otherwise.
     if (classroom.admission && classroom.admission !== this.classroom?.admission) this.error = null;
     this.classroom = classroom;
-    if (this.ballot.mayLackVote(classroom.question) && this.name) this.identity = "outdated";
+    if (this.ballot.noteQuestion(classroom.question) && this.name) this.identity = "outdated";
     if (classroom.admission && this.identity === "outdated") void this.loadIdentity();
     const phone = classroom.participants?.[this.name];
     if (phone) {

@@ -130,7 +130,8 @@ function renderLecturerButtons(view: ViewState, classroom: Classroom): TemplateR
     ${renderButton(view, {
       label: "Ask a question",
       command: { type: "open-dialog", name: "question" },
-      disabled: classroom.question?.open === true,
+      // A new question would erase the votes of one that has not been marked or skipped.
+      disabled: classroom.question !== undefined && !classroom.question.correct,
     })}
     ${renderButton(view, {
       label: isLeading ? "Stop presenting" : "Start presenting",

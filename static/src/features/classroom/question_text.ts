@@ -11,3 +11,8 @@ export function getQuestionText({ introduction, text, open }: Question): string 
 export function countVotes({ answers = {} }: Question): number {
   return Object.values(answers).reduce((sum, count) => sum + count, 0);
 }
+
+/** Whether a question needs a smaller font, to leave room for its options and the diagram. */
+export function isLongQuestion({ text, options }: Question): boolean {
+  return [text, ...Object.values(options)].join("").length > 160;
+}

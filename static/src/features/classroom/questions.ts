@@ -13,7 +13,7 @@ import { FormController } from "../../ui/form";
 import { textField } from "../../ui/form_fields";
 import { icon } from "../../ui/icons";
 import { styles } from "../../ui/styles_directive";
-import { countVotes, getQuestionText } from "./question_text";
+import { countVotes, getQuestionText, isLongQuestion } from "./question_text";
 import "./questions.css";
 
 /** Returns the question on which the students are voting right now, even if the page is replaying an earlier time. */
@@ -64,9 +64,6 @@ function mapValues<Value>(record: Readonly<Record<string, Value>>, transform: (v
   return Object.fromEntries(Object.entries(record).map(([key, value]) => [key, transform(value)]));
 }
 
-/** A question with more characters than this, including its options, is set in a smaller font. */
-const LONG_QUESTION_LENGTH = 160;
-
 /** What the user can do with a question. A question that is replayed from the recording is read-only. */
 type QuestionAccess = "moderate" | "vote" | "read";
 
@@ -93,7 +90,7 @@ export function renderQuestionPanel(view: ViewState, { isCompact = false } = {})
   return html`<section
     class="question-panel"
     data-compact=${isCompact}
-    data-long=${[question.text, ...Object.values(question.options)].join("").length > LONG_QUESTION_LENGTH}
+    data-long=${isLongQuestion(question)}
     data-open=${question.open === true}
     aria-label="Question"
   >

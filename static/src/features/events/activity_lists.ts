@@ -178,7 +178,12 @@ export class ActivityChanges extends AppComponent {
     const hasOlder = (value?.changes.length ?? 0) > PAGE_ROWS;
     // A button that became `disabled` would lose the keyboard focus.
     const renderButton = (label: string, isEnabled: boolean, target: readonly RecordedChange[]) =>
-      html`<button class="btn-quiet" aria-disabled=${!isEnabled} @click=${() => isEnabled && (this.cursors = target)}>
+      html`<button
+        class="btn-quiet"
+        data-repeatable
+        aria-disabled=${!isEnabled}
+        @click=${() => isEnabled && (this.cursors = target)}
+      >
         ${label}
       </button>`;
     return html`<section aria-label="Changes">

@@ -5,5 +5,4 @@ export { describeHealResult, renderFaultBanner } from "./faults";
 export { renderLabPage } from "./lab_page";
 export { renderResetBar, renderScenarioBar } from "./scenario_bar";
 export { renderScenarioPlayer } from "./scenario_player";
-export { getStepCommandForKey, isLabBusy } from "./scenario_run";
-export { CLIENT_TEST } from "./scenario_run";
+export { CLIENT_TEST, getStepCommandForKey, isLabBusy } from "./scenario_run";

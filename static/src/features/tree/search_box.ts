@@ -51,8 +51,8 @@ export class TreeSearchBox extends AppComponent {
 
   private readonly deletedZnodes = new DeletedZnodeSearch(this, {
     getQuery: () => this.deletionQuery,
-    // The count changes when the same text is searched again.
-    getRunCount: () => this.search.runCount,
+    // The count changes when the same text is searched again, and with the displayed time of a recording file.
+    getRunCount: () => this.search.runCount + (this.search.recordedAt ?? 0),
     load: (text, signal) => this.search.searchDeletions(text, signal),
   });
 

@@ -259,7 +259,7 @@ export class ZnodeSearch extends Observable {
   setRecordedAt(at: number): void {
     if (this.recordedAt !== null && Math.floor(at / 1_000) === Math.floor(this.recordedAt / 1_000)) return;
     this.recordedAt = at;
-    if (this.phase === "started") this.run();
+    if (this.phase === "started" && this.text) void this.searchRecording(at);
   }
 
   private async searchRecording(at: number): Promise<void> {
@@ -267,9 +267,11 @@ export class ZnodeSearch extends Observable {
     const query = { q: this.text, mode: this.mode, at };
     const { ok, value, error } = await this.services.api.request("GET", "/api/search", { query });
     if (runCount !== this.runCount) return;
+    const activePath = this.hits[this.activeIndex]?.path;
     const allHits = ok ? value.hits : [];
     const hits = Object.fromEntries(allHits.slice(0, limit).map((hit) => [hit.path, hit]));
     this.results = { name: { hits, done: true, truncated: allHits.length > limit } };
+    this.activeIndex = this.hits.findIndex(({ path }) => path === activePath);
     this.errorsByField.name = error;
     this.notify();
   }

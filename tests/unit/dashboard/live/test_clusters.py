@@ -255,7 +255,7 @@ async def test_bridge_is_reported_as_unresponsive_if_it_accepts_a_connection_but
 @pytest.mark.usefixtures("database")
 @pytest.mark.parametrize(
     ("path", "is_json_error"),
-    [("/c/three/", False), ("/c/three/api/me", False), ("/c/two/nothing", False), ("/c/two/api/nothing", True)],
+    [("/c/three/", False), ("/c/three/api/me", True), ("/c/two/nothing", False), ("/c/two/api/nothing", True)],
 )
 async def test_unknown_url_under_cluster_returns_404(site: TwoClusters, path: str, is_json_error: bool) -> None:
     status, body = await get(site.app, path, await sign_in())
