@@ -12,8 +12,8 @@ from dashboard.cli.api import Api, ApiError, Json
 from dashboard.cli.options import Znode
 from dashboard.cli.output import confirm, format_time, note, warn_if_stale, write_result
 from dashboard.cli.reporting import Progress
+from dashboard.core.ages import format_age
 from zkbridge import files
-from zkbridge.common.durations import format_age
 from zkbridge.model.text import format_bytes, format_count
 
 INCOMPLETE = "The result is incomplete, because Zooscope cannot read some znodes or has no record of them."

@@ -11,8 +11,8 @@ from dashboard.cli.api import Api, Json
 from dashboard.cli.options import get_flags
 from dashboard.cli.output import format_zoned_time, localize_times, note
 from dashboard.cli.reporting import escape
+from dashboard.core.ages import format_age
 from dashboard.core.cli_command import LOCAL_CLI_COMMAND
-from zkbridge.common.durations import format_age
 from zkbridge.model.text import format_count, sanitize_name
 from zkbridge.protocol.history import MAX_BURST_NAMES
 

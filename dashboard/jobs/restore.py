@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dashboard.core.ages import format_age
 from dashboard.jobs import transfer_wording as wording
 from dashboard.jobs.context import (
     JobContext,
@@ -16,7 +17,6 @@ from dashboard.jobs.subtree import relative_path
 from dashboard.jobs.transfer_dry_run import TransferDryRun
 from dashboard.jobs.transfer_policy import TransferOptions
 from dashboard.jobs.transfer_run import TransferRun
-from zkbridge.common.durations import format_age
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.history import FoundRestorePoint
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 
+from dashboard.core.ages import format_age
 from dashboard.jobs.candidates import SkipReason, format_skipped
 from dashboard.jobs.context import (
     MAX_NAMED_PATH_CHARACTERS,
@@ -22,7 +23,6 @@ from dashboard.jobs.subtree import (
 )
 from dashboard.jobs.transfer_policy import TransferOptions
 from zkbridge.common.abbreviation import abbreviate
-from zkbridge.common.durations import format_age
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import Operation
 

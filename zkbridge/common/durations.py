@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import time
-
 
 def format_duration(ms: float) -> str:
     """Format a duration, for example as '31 ms', '4.2 s', '2 min 5 s', '3 h 2 min' or '23 days'."""
@@ -21,8 +19,3 @@ def format_duration(ms: float) -> str:
         return f"{seconds // 86_400:,} days"
     minutes = seconds % 3600 // 60
     return f"{seconds // 3600} h" + (f" {minutes} min" if minutes else "")
-
-
-def format_age(since_ms: float) -> str:
-    """Format the time since a Unix time."""
-    return format_duration(time.time() * 1000 - since_ms)

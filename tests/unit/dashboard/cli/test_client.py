@@ -62,7 +62,7 @@ def test_status_labels_a_held_problem_and_its_application(capsys: pytest.Capture
     problem = {"severity": "critical", "check": "application", "message": "No primary.", "unconfirmed_since": 1}
     cluster = {"title": "", "name": "prod", "health": "critical", "summary": "", "problems": [problem]}
     application = {"application": "Patroni", "path": "/db", "state": "unknown", "leader": "pg1", "members": ["pg1"]}
-    application["member_count"] = 1
+    application |= {"member_count": 1, "has_tables": True}
     with click.Context(zooscope):
         _write_cluster(cluster, [], [application | {"is_unconfirmed": True}])
     output = " ".join(capsys.readouterr().out.split())
