@@ -14,6 +14,7 @@ def make_application(kind: str, path: str, state: str = "detected") -> Json:
         "path": path,
         "state": state,
         "is_unconfirmed": False,
+        "has_tables": False,
         "leader": "a",
         "member_count": 1,
     }
