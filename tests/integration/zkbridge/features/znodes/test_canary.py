@@ -153,7 +153,8 @@ UNVARIED_PARAMETERS = {
     *("after", "before", "since", "until", "latest", "offset", "order", "reverse", "sort", "span", "hours"),
     *("acl", "allow_stale", "as", "data", "gaps", "ephemerals", "wait", "buckets", "member", "owners"),
     *("depth", "pattern", "syntax", "older_than_seconds", "min_children", "list_all", "inline_errors"),
-    *("routine", "author"),
+    *("routine", "author", "znodes"),
+    "previous",  # It adds values, so `read_everything` has a URL of its own for it.
     "values",  # It chooses an invite link.
     "cluster",  # There is only one.
     "before_loss",  # It only chooses a value for `before`.
