@@ -1,5 +1,5 @@
 // Validates and compacts JSON without changing how its strings and numbers are written.
-import { printParseErrorCode, visit } from "jsonc-parser";
+import { type ParseErrorCode, printParseErrorCode, visit } from "jsonc-parser";
 import { JSON_TOKEN } from "../../format/content";
 import { diffTokens } from "./merge";
 import { describeDuplicateKey, type FormatResult, type SyntaxIssue } from "./syntax";
@@ -21,6 +21,15 @@ const MESSAGES: Partial<Record<ReturnType<typeof printParseErrorCode>, string>> 
   InvalidUnicode: "\\u needs four hex digits.",
 };
 
+function describeError(text: string, code: ParseErrorCode, from: number, length: number): SyntaxIssue {
+  // For `[1,]`, the parser reports a missing value at the bracket, although the mistake is the comma.
+  const before = text.slice(0, from).trimEnd();
+  if (before.endsWith(",") && /[\]}]/.test(text.charAt(from))) {
+    return { from: before.length - 1, to: before.length, message: "Remove the comma after the last item." };
+  }
+  return { from, to: from + length, message: MESSAGES[printParseErrorCode(code)] ?? "Invalid JSON." };
+}
+
 /** Returns the first syntax error, or else the duplicate keys. `JSON.parse` reports neither in a portable way. */
 export function findJsonIssues(text: string, { allowsDuplicates = false } = {}): SyntaxIssue[] {
   const errors: SyntaxIssue[] = [];
@@ -30,8 +39,9 @@ export function findJsonIssues(text: string, { allowsDuplicates = false } = {}):
     visit(
       text,
       {
-        onError: (code, from, length) =>
-          errors.push({ from, to: from + length, message: MESSAGES[printParseErrorCode(code)] ?? "Invalid JSON." }),
+        onError: (code, from, length) => {
+          if (!errors.length) errors.push(describeError(text, code, from, length));
+        },
         onObjectBegin: () => void openObjects.push(new Set()),
         onObjectEnd: () => openObjects.pop(),
         onObjectProperty: (key, from, length) => {
