@@ -104,6 +104,9 @@ class LayeredDecoder:
         return msgspec.structs.replace(self._build_response(result, choices), guess=guess)
 
     def _guess_encoding(self) -> Choice | None:
+        # A control byte stays one in every guessable encoding, so binary data needs no worker.
+        if decode_printable(self._data.decode("ascii", "ignore").encode()) is None:
+            return None
         if self._cheap_only:
             raise WorkerRequiredError("guess")
         self._on_decoder(RAW.name)
