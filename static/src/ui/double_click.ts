@@ -24,7 +24,10 @@ export function ignoreRepeatedClicks(signal?: AbortSignal): void {
   };
   const handleClick = (event: MouseEvent): void => {
     // `detail` is 0 if the keyboard has pressed the control. A label passes its own click on to its field.
-    const isForwarded = previous?.control instanceof HTMLLabelElement && previous.event.timeStamp === event.timeStamp;
+    const isForwarded =
+      previous?.control instanceof HTMLLabelElement &&
+      previous.event.timeStamp === event.timeStamp &&
+      previous.event.target !== event.target;
     if (event.detail === 0 || isForwarded) return;
     if (isDropped(event)) {
       event.preventDefault();

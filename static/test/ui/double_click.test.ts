@@ -40,3 +40,12 @@ it("drops a second tap on the same or a new control, but not on a neighbor", () 
   root.querySelector("#b")!.remove();
   expect(press("a", 1, "touch")).toBe(false);
 });
+
+it("toggles a checkbox once, even if both clicks on its label have the same time", () => {
+  root.innerHTML = '<label><input type="checkbox"> Include ACLs</label>';
+  for (const detail of [1, 2]) {
+    const event = new MouseEvent("click", { bubbles: true, cancelable: true, detail });
+    root.querySelector("label")!.dispatchEvent(Object.defineProperty(event, "timeStamp", { value: 1 }));
+  }
+  expect(root.querySelector("input")!.checked).toBe(true);
+});
