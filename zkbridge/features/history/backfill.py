@@ -57,9 +57,6 @@ def with_value(row: Row, znode: Znode | None, hidden: PathFilter) -> Row:
 
 def _has_value_of(znode: Znode, row: Row) -> bool:
     """Return whether the znode has been neither written nor re-created since the row. Both would raise its mzxid."""
-    # One transaction can create a znode and write it, and both rows then have the same zxid.
-    if row.kind == "created" and row.version == 0 and znode.version != 0:
-        return False
     # If the exact zxid of a change is unknown, its row stores an upper bound.
     return znode.mzxid == row.zxid if row.is_exact else znode.mzxid <= row.zxid
 

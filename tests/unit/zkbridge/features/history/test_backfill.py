@@ -73,6 +73,16 @@ async def test_baseline_stores_the_smallest_values_and_is_not_refetched_after_a_
     assert sorted(server.fetched) == ["/large", "/medium", "/small"]
 
 
+async def test_value_is_stored_if_one_transaction_created_and_wrote_its_znode(tmp_path: Path) -> None:
+    server = FakeServer({"/app": 2_000})
+    server.znodes["/app"] = msgspec.structs.replace(server.znodes["/app"], version=1)
+    store = open_store(tmp_path)
+    server.reconcile(store)
+    await server.backfill(store)
+    assert [row.data for row in store.reader.read(ReadChanges("/app")).rows] == [server.znodes["/app"].data]
+    store.close()
+
+
 async def test_backfill_records_why_each_value_is_missing(tmp_path: Path) -> None:
     server = FakeServer(dict.fromkeys(["/unreadable", "/redacted", "/changed", "/deleted", "/denied"], 2_000))
     store = open_store(tmp_path)
