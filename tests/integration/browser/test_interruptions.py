@@ -13,6 +13,7 @@ from tests.integration.browser.demo import Demo
 from tests.integration.browser.page import Page, znode_url
 
 SUBMIT_BUTTONS = "main form[method=post] [type=submit]:visible"
+ASKS_FIRST = re.compile("…|End the class")
 
 # Counts the clicks that get past the guard on the window, and keeps them from acting.
 COUNT_CLICKS_SCRIPT = """() => {
@@ -100,6 +101,36 @@ def test_double_click_acts_once(operator: Page) -> None:
     expect(checkbox).not_to_be_checked()
     checkbox.dblclick()
     expect(checkbox).to_be_checked()
+
+
+def test_double_click_passes_no_confirmation(operator: Page) -> None:
+    writes: list[Route] = []
+    # No write reaches the server, so the shared demo stays as it is.
+    operator.tab.route(
+        "**/api/**", lambda route: route.fallback() if route.request.method == "GET" else writes.append(route)
+    )
+    links = operator.open().find(".nav a:visible").evaluate_all("(links) => links.map(({ href }) => href)")
+    paths = [link.removeprefix(operator.base_url) for link in links]
+    openers = operator.find("button:not(:disabled, [aria-disabled=true]):visible").filter(has_text=ASKS_FIRST)
+    confirm = operator.find("dialog[open] [type=submit]:not(:disabled)")
+    confirmed = set()
+    for path in (*paths, "/?server=1", f"/?node={operator.leader()}"):
+        operator.open(path)
+        for label in sorted(set(openers.all_inner_texts())):
+            operator.open(path)
+            openers.filter(has_text=label).first.click()
+            operator.tab.evaluate("() => new Promise(requestAnimationFrame)")
+            if not confirm.count():  # The button has opened a form in the page, or one that needs input.
+                continue
+            writes.clear()
+            # In the worst case, the button that confirms has appeared under the pointer.
+            confirm.hover()
+            operator.tab.mouse.down(click_count=2)
+            operator.tab.mouse.up(click_count=2)
+            expect(operator.find("dialog[open]")).to_be_visible()
+            assert not writes, label
+            confirmed.add(label.strip())
+    assert confirmed >= {"Kill…", "Expire…", "Reset lab…", "End the class"}
 
 
 def test_ended_session_leads_to_the_sign_in_form(open_page: OpenPage, chromium: Browser, demo: Demo) -> None:
