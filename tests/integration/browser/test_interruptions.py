@@ -15,11 +15,12 @@ from tests.integration.browser.page import Page, znode_url
 SUBMIT_BUTTONS = "main form[method=post] [type=submit]:visible"
 ASKS_FIRST = re.compile("…|End the class")
 
-# Counts the clicks that get past the guard on the window, and keeps them from acting.
+# Counts the clicks that get past the guard on the window, and keeps them from acting. Fields and repeatable buttons
+# may take both clicks, and the time bar's can cover a control that is scrolled out of view.
 COUNT_CLICKS_SCRIPT = """() => {
     window.clickCount = 0;
     document.addEventListener("click", (event) => {
-        window.clickCount += 1;
+        if (!event.target.closest("[data-repeatable], [data-expander], input:not([type=checkbox])")) clickCount += 1;
         event.preventDefault();
         event.stopPropagation();
     }, true);
