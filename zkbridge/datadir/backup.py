@@ -13,11 +13,12 @@ import asyncio
 import contextlib
 import fcntl
 import filecmp
+import functools
 import os
 import shlex
 import shutil
 import time
-from collections.abc import Iterator
+from collections.abc import Awaitable, Callable, Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -41,6 +42,7 @@ from zkbridge.datadir.server import ServerSettings
 from zkbridge.datadir.snapshot_file import SnapshotError, SnapshotWriter, scan_snapshot
 from zkbridge.files import sync
 from zkbridge.mirror.data_loss import SYSTEM_PATH, has_gone_back
+from zkbridge.model.client_addresses import Address
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.dynamic_config import parse_config
 from zkbridge.model.limits import ServerLimits
@@ -50,6 +52,7 @@ from zkbridge.model.znode import Znode, unpack
 from zkbridge.zookeeper import probe_session
 from zkbridge.zookeeper.auth import ClusterCredentials
 from zkbridge.zookeeper.learner import CERTIFICATE_HINT, LeaderAddress, Learner, LearnerError
+from zkbridge.zookeeper.learner_backlog import LeaderProgress, query_progress
 from zkbridge.zookeeper.requests import GetConfigRequest
 from zkbridge.zookeeper.snapshots import STORED_FIELDS, StoredZnode
 from zkbridge.zookeeper.srvr import query_mode
@@ -383,14 +386,21 @@ async def _download(source: QuorumPort, directory: Path) -> int:
     """Write the leader's snapshot and the transactions that overlap it to ``directory``. Return the last zxid."""
     cluster = source.cluster
     tls = None if cluster.tls is None else TlsContext(cluster.tls)
-    addresses, committed_zxid = await _find_quorum_ports(cluster, None if source.has_plain_client_port else tls)
+    client_tls = None if source.has_plain_client_port else tls
+    voters, committed_zxid = await _find_quorum_ports(cluster, client_tls)
     directory /= VERSION_DIRECTORY
     directory.mkdir(parents=True)
     errors = []
-    for address in addresses:  # Only the leader listens on its quorum port.
+    for address, client_addresses in voters.items():  # Only the leader listens on its quorum port.
+        query = functools.partial(query_progress, client_addresses, client_tls)
         try:
-            last_zxid = await _download_from(address, tls if cluster.learner == "tls" else None, directory)
+            last_zxid = await _download_from(address, tls if cluster.learner == "tls" else None, query, directory)
         except LearnerError as error:
+            if error.info.code == "learner-backlog":
+                raise BackupError(
+                    f"The download was stopped to protect the leader. {error.info.message} The link is too slow for "
+                    f"the write rate. {DATA_DIR_HINT}"
+                ) from None
             errors.append(error.info)
             continue
         if last_zxid < committed_zxid:
@@ -417,7 +427,9 @@ async def _download(source: QuorumPort, directory: Path) -> int:
     raise BackupError("\n".join(lines))
 
 
-async def _download_from(leader: LeaderAddress, tls: TlsContext | None, directory: Path) -> int:
+async def _download_from(
+    leader: LeaderAddress, tls: TlsContext | None, query: Callable[[], Awaitable[LeaderProgress]], directory: Path
+) -> int:
     with (directory / "snapshot").open("wb") as snapshot, (directory / "log").open("wb") as log:
         writer = SnapshotWriter(snapshot)
         log.write(LOG_HEADER)
@@ -425,15 +437,17 @@ async def _download_from(leader: LeaderAddress, tls: TlsContext | None, director
         def on_commit(transaction: bytes) -> None:
             log.write(encode_record(transaction))
 
-        snapshot_zxid, last_zxid = await Learner.download(leader, tls, writer.write, on_commit)
+        snapshot_zxid, last_zxid = await Learner.download(leader, tls, writer.write, on_commit, query)
         writer.seal()
     (directory / "snapshot").rename(directory / f"snapshot.{snapshot_zxid:x}")
     (directory / "log").rename(directory / f"log.{snapshot_zxid + 1:x}")
     return last_zxid
 
 
-async def _find_quorum_ports(cluster: Cluster, tls: TlsContext | None) -> tuple[list[LeaderAddress], int]:
+async def _find_quorum_ports(cluster: Cluster, tls: TlsContext | None) -> tuple[dict[LeaderAddress, set[Address]], int]:
     """Return the voters' quorum ports and a committed zxid, from the first server that grants a session.
+
+    Each quorum port maps to the client ports that tell the progress of that voter, if it is the leader.
 
     Followers are asked first. Without ``reconfigEnabled``, a leader serves the configuration in its snapshot, which
     can be empty or that of another ensemble.
@@ -465,12 +479,16 @@ async def _find_quorum_ports(cluster: Cluster, tls: TlsContext | None) -> tuple[
             raise BackupError(
                 f"{format_address(host, port)} is a standalone server, so it has no quorum port. {DATA_DIR_HINT}"
             )
-        # In containers, a server often lists itself with a wildcard address.
-        specs = (config.specs[voter] for voter in config.voters)
-        addresses = [
-            LeaderAddress(host if spec.host in WILDCARD_HOSTS else spec.host, spec.quorum_port) for spec in specs
-        ]
-        return addresses, connection.zxid
+        known_leaders = [server for server in servers if modes[server] == "leader"]
+        voters = {}
+        for spec in (config.specs[voter] for voter in config.voters):
+            # In containers, a server often lists itself with a wildcard address.
+            voter_host = host if spec.host in WILDCARD_HOSTS else spec.host
+            # The configuration lacks a secure port, and a `clientPort` from zoo.cfg. Servers usually share those.
+            client_port = spec.client_port if spec.client_port and tls is None else port
+            leaders = known_leaders or [(voter_host, client_port)]
+            voters[LeaderAddress(voter_host, spec.quorum_port)] = {(host, port), *leaders}
+        return voters, connection.zxid
     if tls is not None:
         lines.append("If only the quorum port uses TLS, use --learner quorum-tls.")
     lines.append("Check --zookeeper, and that these servers are serving clients.")

@@ -8,9 +8,15 @@ sample per poll. The larger estimate therefore counts.
 
 from __future__ import annotations
 
+import asyncio
 from collections import deque
+from collections.abc import Iterable
 from statistics import fmean
 from typing import NamedTuple
+
+from zkbridge.zookeeper.four_letter_words import FourLetterWordError
+from zkbridge.zookeeper.srvr import SrvrReply, query_srvr
+from zkbridge.zookeeper.tls import TlsContext
 
 # A QuorumPacket, its array's header and its node in the queue.
 PACKET_OVERHEAD_BYTES = 80
@@ -20,12 +26,28 @@ PACKET_OVERHEAD_BYTES = 80
 HEAD_SAMPLE_COUNT = 100
 MAX_TAIL_SAMPLE_COUNT = 1_000
 
+# A reply shares the link with the download that fills it.
+QUERY_TIMEOUT_SECONDS = 5.0
+
 
 class LeaderProgress(NamedTuple):
     """The leader's zxid, and the size of its last proposal at that time, or 0 if that is unknown."""
 
     zxid: int = 0
     proposal_bytes: int = 0
+
+
+async def query_progress(servers: Iterable[tuple[str, int]], tls: TlsContext | None) -> LeaderProgress:
+    """Ask ``servers`` with ``srvr``. Each of them knows the zxid, but only the leader knows the size of a proposal."""
+
+    async def query(host: str, port: int) -> SrvrReply:
+        try:
+            return await query_srvr(host, port, QUERY_TIMEOUT_SECONDS, tls=tls)
+        except FourLetterWordError:
+            return SrvrReply("")
+
+    replies = await asyncio.gather(*(query(host, port) for host, port in servers))
+    return LeaderProgress(max(reply.zxid or 0 for reply in replies), max(reply.proposal_bytes for reply in replies))
 
 
 class LearnerBacklog:

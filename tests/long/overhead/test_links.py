@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import time
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +18,8 @@ from tests.support.measured_ensemble import MeasuredEnsemble
 from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
 from tests.support.trees import create_znodes
+from zkbridge.common.clusters import Cluster
+from zkbridge.datadir.backup import BackupError, QuorumPort, back_up
 
 # The link carries at most a quarter of the flood. The rest would not fit into the heap.
 FLOOD_HEAP_MB = 160
@@ -115,6 +118,30 @@ def test_learner_leaves_no_backlog_in_the_leader(tmp_path: Path) -> None:
                 wait_for_stream(ensemble, zooscope)
                 assert ensemble.link.count_received_bytes("quorum") - streamed_bytes < MAX_BACKLOG_MB * 1e6
                 assert zooscope.has_history_gap()
+
+
+def test_backup_leaves_no_backlog_in_the_leader(tmp_path: Path) -> None:
+    data = b"x" * WRITE_BYTES
+    tree = {"/busy": data} | {f"/large/{number}": data for number in range(1_000)}
+    with MeasuredEnsemble(tmp_path, tree, heap_mb=FLOOD_HEAP_MB) as ensemble, ThreadPoolExecutor(1) as executor:
+        (output := tmp_path / "backups").mkdir()
+        source = QuorumPort(Cluster("", ensemble.linked_hosts, learner="plain"))
+        ensemble.link.megabits_per_second = 3
+        with ensemble.unharmed_by("backup beside writes"):
+            backup = executor.submit(back_up, source, output, None)
+            while not backup.done():
+                flood(ensemble, "/busy", data, 2)
+        with pytest.raises(BackupError, match="protect the leader"):
+            backup.result()
+        print(f"\n  {backup.exception()}", end="")
+        assert list(output.iterdir()) == []
+
+        ensemble.link.megabits_per_second = 100
+        with ensemble.unharmed_by("backup over a faster link"):
+            backup = executor.submit(back_up, source, output, None)
+            while not backup.done():
+                flood(ensemble, "/busy", data, 2)
+        assert backup.result()[0].znode_count > len(tree)
 
 
 def test_watch_leaves_no_backlog_in_its_server(tmp_path: Path) -> None:
