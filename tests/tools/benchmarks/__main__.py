@@ -81,13 +81,14 @@ PARTS: dict[str, Part] = {
     "idle pages": idle.run_page_rounds,
 }
 
-filters = sys.argv[1:]
-if not filters:
-    main(HEADLINE_PARTS, only_headlines=True)
-elif "all" in filters:
-    main(PARTS)
-else:
-    for text in filters:
-        if not any(text in name for name in PARTS):
-            raise SystemExit(f"No benchmark name contains {text!r}. The names are: {'; '.join(PARTS)}.")
-    main({name: part for name, part in PARTS.items() if any(text in name for text in filters)})
+if __name__ == "__main__":
+    filters = sys.argv[1:]
+    if not filters:
+        main(HEADLINE_PARTS, only_headlines=True)
+    elif "all" in filters:
+        main(PARTS)
+    else:
+        for text in filters:
+            if not any(text in name for name in PARTS):
+                raise SystemExit(f"No benchmark name contains {text!r}. The names are: {'; '.join(PARTS)}.")
+        main({name: part for name, part in PARTS.items() if any(text in name for text in filters)})
