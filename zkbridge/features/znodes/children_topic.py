@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 import msgspec
-from cachetools import LRUCache
+from cachetools import Cache, LRUCache
 
 from zkbridge.common.url_names import name_contains
 from zkbridge.features.applications.detector import ApplicationDetector
@@ -167,7 +167,8 @@ class SortedChildrenCache:
     def invalidate(self, parent: str, name: str) -> None:
         for key in self._lists:
             if key[0] == parent:
-                self._lists[key].invalidate(name)
+                # The base class's lookup does not count as a use, so a busy parent cannot evict a list that is viewed.
+                Cache.__getitem__(self._lists, key).invalidate(name)
 
     def clear(self) -> None:
         self._lists.clear()

@@ -11,7 +11,7 @@ from collections.abc import Generator, Iterable, Iterator, Sequence
 from heapq import merge
 from itertools import islice
 
-from cachetools import LRUCache
+from cachetools import Cache, LRUCache
 
 from zkbridge.mirror.tree import Difference, Tree
 from zkbridge.model.znode import join, name_of, parent_of
@@ -125,7 +125,8 @@ class SubtreeOrder:
         for difference in differences if differences and cache else ():
             if (difference.old is None or difference.new is None) and difference.path != "/":
                 parent = parent_of(difference.path)
-                if names := cache.get(parent):
+                if parent in cache:
+                    names = Cache.__getitem__(cache, parent)  # Unlike `cache[parent]`, this does not count as a use.
                     names.change_count += 1
                     if names.change_count > MAX_CACHED_CHANGES or len(difference.path) > MAX_PATH_BYTES:
                         del cache[parent]

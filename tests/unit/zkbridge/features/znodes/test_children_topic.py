@@ -13,6 +13,7 @@ from tests.support.operations import count_lines
 from tests.support.simulated_cluster import SimulatedCluster
 from tests.unit.zkbridge.features.znodes import children_fixture
 from zkbridge.features.znodes.children_topic import (
+    MAX_CACHED_LISTS,
     MAX_TOMBSTONES,
     MIN_INCREMENTAL_UPDATES,
     ORDERS,
@@ -190,6 +191,18 @@ def test_change_does_not_trigger_a_full_sort_of_a_large_list() -> None:
 
     full_sort_cost = count_lines(lambda: SortedChildrenCache(tree).get("/p", "name", "t-").total)
     assert count_lines(read_change) < full_sort_cost / 20
+
+
+def test_write_does_not_keep_a_list_in_the_cache() -> None:
+    tree = Tree()
+    tree.apply({"/": Znode(), "/busy": Znode(), "/viewed": Znode()})
+    cache = SortedChildrenCache(tree)
+    for number in range(MAX_CACHED_LISTS - 1):
+        cache.get("/busy", "name", str(number))
+    viewed = cache.get("/viewed", "name", "")
+    cache.invalidate("/busy", "new")
+    cache.get("/", "name", "")
+    assert cache.get("/viewed", "name", "") is viewed
 
 
 def test_front_end_fixture_is_up_to_date() -> None:
