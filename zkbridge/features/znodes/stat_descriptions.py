@@ -6,6 +6,7 @@ from datetime import UTC, datetime
 
 from msgspec.structs import replace
 
+from zkbridge.common.durations import format_duration
 from zkbridge.model.observations import format_hex
 from zkbridge.model.text import format_count
 from zkbridge.model.znode import Znode, to_stored_owner
@@ -83,10 +84,7 @@ def _describe_mtime(znode: Znode) -> str:
 def _format_time_after(ms: int) -> str:
     if ms < 0:
         return "which clock skew places before"
-    for unit_ms, unit in ((86_400_000, "day"), (3_600_000, "hour"), (60_000, "minute"), (1000, "second")):
-        if ms >= unit_ms:
-            return format_count(ms // unit_ms, unit) + " after"
-    return f"{ms} ms after"
+    return f"{format_duration(ms)} after"
 
 
 def _describe_pzxid(znode: Znode) -> str:

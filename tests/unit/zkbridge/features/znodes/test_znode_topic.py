@@ -82,7 +82,7 @@ def test_every_stat_field_is_described() -> None:
         "czxid": "Transaction 3 of epoch 5 created this znode.",
         "ctime": "Creation time, by the leader's clock.",
         "mzxid": "Transaction 1 of epoch 6 last modified the data.",
-        "mtime": "Time of the last data change, 1 hour after creation.",
+        "mtime": "Time of the last data change, 1 h after creation.",
         "pzxid": "Transaction 9 of epoch 6 last created or deleted a child.",
         "version": "The data has been written 7 times since creation.",
         "cversion": "Children have been created or deleted 5 times: 4 created, 1 deleted.",
