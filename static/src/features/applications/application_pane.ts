@@ -143,7 +143,7 @@ export function buildDeclaration(group: Group): string {
   const canUseParentUnescaped = /^[\w-]+$/.test(parent);
   const pattern = !isPrefixDistinctive && canUseParentUnescaped ? `${parent}/.+` : `${prefix}.+`;
   return (
-    "from zkbridge.features.applications.declarations import Declaration\n\n" +
+    "from zkbridge.recognizers import Declaration\n\n" +
     `MY_APPLICATION = Declaration("My application", "${pattern}", "membership")`
   );
 }
