@@ -430,7 +430,7 @@ def apply_job(job_id: str, name: str | None) -> None:
 @exclude_options
 @transfer_options("overwrite")
 def undo_job(job_id: str, **choices: object) -> None:
-    """Take back the changes of a job, and nobody else's. Znodes that somebody has changed since are left out."""
+    """Take back the changes of a job, and nobody else's. Znodes that another client has changed since are left out."""
     api = Api(options.get_flags().cluster)
     job = api.get(f"/jobs/{quote(job_id, safe='')}")["job"]
     report = job.get("report", {})

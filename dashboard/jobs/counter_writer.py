@@ -63,7 +63,7 @@ class CounterWriter:
         advance = self._advances.get(join_path(self._target.root, decision.path))
         opens = advance is not None and advance.opening_bytes > 0 and decision.action == "create"
         size_bytes = sum(estimate_size(write.op) for write in writes)
-        if self._opening is not None and (opens or not self._has_room(self._opening, size_bytes)):
+        if self._opening is not None and (opens or not self._fits_in_batch(self._opening, size_bytes)):
             await self._end_opening()
         self._tracker.add(decision)
         self._require_plan()
@@ -95,7 +95,7 @@ class CounterWriter:
                 message = f"The sequence counter of {parent.path} now has to be advanced."
                 raise JobFailedError(ErrorInfo("wrong-version", message, "Start another dry run, which asks about it."))
 
-    def _has_room(self, opening: _Opening, size_bytes: int) -> bool:
+    def _fits_in_batch(self, opening: _Opening, size_bytes: int) -> bool:
         # A child of the parent takes the place of one step.
         is_child = self._tracker.branch[-1] is opening.parent
         steps = max(0, opening.steps - is_child) if size_bytes else 0

@@ -62,7 +62,7 @@ class ZnodeItem(msgspec.Struct, frozen=True, gc=False):
     is_frequent: bool = False
     # Only an undo sets the next two fields. This is the zxid before which the znode is read from the history.
     past_zxid: int = 0
-    # Whether somebody has changed the znode after the changes that are undone.
+    # Whether another client has changed the znode after the changes that are undone.
     is_changed_since: bool = False
 
     @property

@@ -125,7 +125,7 @@ class TransferDryRun:
                 elif target is not None:
                     await self._add_extra(target, spool)
             if not (self._source_count or self._policy.allows_empty_source):
-                raise JobFailedError(ErrorInfo("no-znode", "The znode does not exist."))
+                raise JobFailedError(ErrorInfo("no-znode", "The source does not exist."))
             await self._finish_extra()
 
     async def _add_znode(self, decision: Decision) -> None:

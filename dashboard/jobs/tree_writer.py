@@ -112,7 +112,7 @@ class TreeWriter:
     async def begin_transaction(self, path: str, size_bytes: int) -> None:
         """Keep the writes from ``path`` on in one transaction. The caller must end it within ``size_bytes``."""
         await self._leave_subtrees(path)
-        await self._make_room(size_bytes, has_more_data=True)
+        await self._flush_if_full(size_bytes, has_more_data=True)
         self._transaction_start = len(self._batch)
 
     def end_transaction(self) -> None:
@@ -142,10 +142,10 @@ class TreeWriter:
     async def _reserve(self, *writes: Write, has_more_data: bool = True) -> None:
         size_bytes = sum(estimate_size(write.op) for write in writes)
         if self._transaction_start is None:
-            await self._make_room(size_bytes, has_more_data=has_more_data)
+            await self._flush_if_full(size_bytes, has_more_data=has_more_data)
         self._batch_bytes += size_bytes
 
-    async def _make_room(self, size_bytes: int, *, has_more_data: bool) -> None:
+    async def _flush_if_full(self, size_bytes: int, *, has_more_data: bool) -> None:
         if is_full(len(self._early_acls) + len(self._batch) + len(self._due_acls), self._batch_bytes + size_bytes):
             self._is_split |= has_more_data
             await self._flush()

@@ -1,6 +1,6 @@
 """Take back what one job or one session has done to a subtree, and leave everyone else's work alone.
 
-An undo is a restore that chooses each znode's source separately: see `undo_source`. A znode that somebody else has
+An undo is a restore that chooses each znode's source separately: see `undo_source`. A znode that another client has
 changed since is marked and left out, unless the user includes it.
 """
 
@@ -38,7 +38,7 @@ _Obstacle = Literal["foreign", "unreadable", "changed"]
 
 
 class UndoPolicy(RestorePolicy):
-    """``included`` has the absolute paths to undo although somebody else has changed them since."""
+    """``included`` has the absolute paths to undo although another client has changed them since."""
 
     allows_empty_source = True
 
@@ -122,7 +122,7 @@ class UndoPolicy(RestorePolicy):
             self._obstacles[extra.path] = "foreign"
         elif extra.unreadable:
             self._obstacles[extra.path] = "unreadable"
-        # A later change of children shows that somebody uses the znode, even if it has none now, like a lock.
+        # A later change of children shows that a client uses the znode, even if it has none now, like a lock.
         elif self._undo.touched[extra.path].is_changed_since(extra) or extra.pzxid > self._undo.last_zxid > 0:
             self._obstacles[extra.path] = "changed"
         return None
@@ -176,7 +176,7 @@ class UndoPolicy(RestorePolicy):
             if counts["skip"] + counts["extra"] == count and not counts["different"]:
                 findings.notes = ""  # They would describe the same znodes in other words.
             findings.remarks += (
-                f" This leaves out {format_znodes(count)} that somebody has changed since: {self._left_out}."
+                f" This leaves out {format_znodes(count)} that another client has changed since: {self._left_out}."
             )
 
 

@@ -97,7 +97,7 @@ class UndoSource(HistorySource):
             request = replace(request, last_zxid=page.last_zxid, after=page.next)
 
     def _keep_needed_parents(self) -> None:
-        """Bring back a parent that the session has both created and deleted only for somebody else's child."""
+        """Bring back a parent that the session has both created and deleted only for another client's child."""
         for path in list(filter(self.has_earlier_state, self.touched)):
             while path:
                 parent = self.touched.get(path := parent_of(path))

@@ -26,7 +26,7 @@ _DATABASE_FILE = "zooscope.sqlite3"
 _MARKERS = ("secret-key", _DATABASE_FILE)
 _WEB_FILES = ("origin", "connection.toml", *(_DATABASE_FILE + end for end in ("-wal", "-shm", "-journal")), *_MARKERS)
 
-_PROTOTYPE_HINT = "Nothing was changed. To start anew, set ZOOSCOPE_HOME to another directory."
+_PROTOTYPE_HINT = "Nothing was changed. To start from scratch, set ZOOSCOPE_HOME to another directory."
 
 # The Connect form of f0c7a7e5 named a secret file after its cluster. A suffix such as 20260131 is a user's date.
 _FORM_SECRET = re.compile(r'(?<=_file = ")[\w.-]+-(?!20\d{6})[0-9a-f]{8}\.secret(?=")')

@@ -38,11 +38,11 @@ class Throttle:
         self._sleep = sleep
         self._next_batch_at = 0.0
         self._reads_per_second = reads_per_second
-        self._turn = asyncio.Lock()
+        self._rate_limit_lock = asyncio.Lock()
 
     async def wait(self, read_count: int) -> None:
         """Wait until a batch of this size may be sent."""
-        async with self._turn:
+        async with self._rate_limit_lock:
             due_at = None
             while due_at != self._next_batch_at:  # `add_bytes` can postpone it.
                 due_at = self._next_batch_at

@@ -374,7 +374,7 @@ class RestoreRequest(TransferRequest, frozen=True, kw_only=True):
     session: OptionalHex = ""
     """Undo only this session's changes from `before` or `at` on. It needs the transaction stream."""
     include_changed: Annotated[list[ZnodePath], Meta(max_length=MAX_EXCLUDED_PATHS)] = []
-    """With `undo_job` or `session`, the znodes to undo although somebody else has changed them since."""
+    """With `undo_job` or `session`, the znodes to undo although another client has changed them since."""
     delete_extra: bool = False
     """Delete the znodes that were created after the restored state.
 

@@ -1,5 +1,7 @@
 """The API for teaching Zooscope to recognize an application that uses ZooKeeper, such as Kafka or HBase.
 
+Plugins import it through `zkbridge.recognizers`.
+
 A `Declaration` consists of patterns that match the application's znodes, and a function that reads the application's
 status from those znodes. The function reads from the mirror.
 

@@ -94,7 +94,7 @@ class Demand(enum.Enum):
     UNKNOWN = enum.auto()
     """The entry may exist, but Zooscope cannot see it."""
     NONE = enum.auto()
-    WANTED = enum.auto()
+    NEEDED = enum.auto()
     """A client needs it. That client may be about to stop too."""
     MISSED = enum.auto()
     """Its absence is a problem at once."""
@@ -148,7 +148,7 @@ def _advance(entry: Entry, kind: Kind, demand: Demand, now_ms: Ms) -> Entry:
     """Return the next state of an entry that is not in the tree."""
     if entry.is_present:
         is_relapse = entry.state is State.RECOVERED and now_ms - entry.returned_at_ms < kind.relapse_ms
-        state = State.REPORTED if is_relapse and demand in (Demand.WANTED, Demand.MISSED) else State.QUIET
+        state = State.REPORTED if is_relapse and demand in (Demand.NEEDED, Demand.MISSED) else State.QUIET
         entry = replace(entry, state=state, left_at_ms=now_ms, wanted_at_ms=now_ms)
     if demand is Demand.NONE or demand is Demand.RETIRED:
         is_released = entry.is_problem if demand is Demand.RETIRED else entry.state is State.WANTED

@@ -34,7 +34,8 @@ from zkbridge.protocol.base import Ms, Path
 MIN_APPLICATIONS = 3
 # Once most members are back, the others page after this long.
 STRAGGLER_DELAY_MS = 120_000
-# An alert stays open for two minutes after its recovery, so its key must not go to another mass failure before then.
+# An alert stays open for two minutes after its recovery. A new mass failure that reused its key in that time would join
+# the old alert, and page no one.
 KEY_RETENTION_MS = 180_000
 
 _KEY = "mass-failure:{}"
@@ -105,7 +106,7 @@ def release_members(ledger: Ledger, path: Path, outages: Container[str], now_ms:
     """Count the members without an outage as back, and end a mass failure once most have been back for a while."""
     for name, entry in list(ledger.get(MASS_FAILURE, path).items()):
         if entry.is_problem and name in outages:
-            ledger.note_absence(MASS_FAILURE, path, name, Demand.WANTED, now_ms)
+            ledger.note_absence(MASS_FAILURE, path, name, Demand.NEEDED, now_ms)
         elif entry.is_problem:
             ledger.put(MASS_FAILURE, path, name, replace(entry, state=State.PRESENT, returned_at_ms=now_ms))
     for members in list_mass_failures(ledger, path).values():

@@ -235,7 +235,10 @@ def _is_readable_persistent(znode: Znode | None) -> bool:
 
 
 def _is_persistent_write(difference: Difference) -> bool:
-    """Return False for ephemeral znodes and known containers, and for a new ACL or child count."""
+    """Return whether a persistent znode was created, deleted or written.
+
+    Ephemeral znodes and known containers do not count, and neither does a change of only the ACL or the children.
+    """
     old, new = difference.old, difference.new
     if old is not None and new is not None and old.mzxid == new.mzxid and not old.is_unreadable:
         return False

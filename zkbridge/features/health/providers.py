@@ -116,7 +116,7 @@ def get_outage_key(application: str) -> str:
 
 @dataclass
 class _Registry:
-    """One look at one registry."""
+    """Compare one Dubbo registry with the ledger, for one evaluation."""
 
     ledger: Ledger
     path: Path
@@ -191,11 +191,11 @@ class _Registry:
         if is_running and kind is INTERFACE:
             return Demand.NONE  # The application may be about to register the interface.
         if not needed_key:
-            return Demand.WANTED if has_failed_jointly and self._had_consumers(key, entry) else Demand.NONE
+            return Demand.NEEDED if has_failed_jointly and self._had_consumers(key, entry) else Demand.NONE
         # A consumer that starts after the provider has left may exit at once, long before the grace period ends.
         consumer = self.ledger.get(CONSUMER, self.path).get(needed_key)
         is_new = consumer is not None and consumer.returned_at_ms == self.now_ms
-        return Demand.MISSED if is_new and entry.state is State.QUIET else Demand.WANTED
+        return Demand.MISSED if is_new and entry.state is State.QUIET else Demand.NEEDED
 
     def _had_consumers(self, key: str, entry: Entry) -> bool:
         """Return whether the interface is a problem, or has just left and had consumers within the last minute."""

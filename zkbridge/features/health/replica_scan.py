@@ -55,7 +55,7 @@ class ReplicaScan:
         return self._comparison
 
     async def _compare_batch(self, cursor: Cursor) -> None:
-        """Read as many znodes as fit into a step from the first server, and then the same ones from the others."""
+        """Read up to ``cursor.step_count`` znodes from the first server, and compare the other servers' copies."""
         step = [self._paths_to_read.pop() for _ in range(min(cursor.step_count, len(self._paths_to_read)))]
         first = {path: result for path, result in zip(step, await cursor.read(step), strict=True) if result is not None}
         self._paths_to_read += [path for path in step if path not in first]

@@ -26,8 +26,8 @@ from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import SEVERITIES, DismissProblem, Problem
 from zkbridge.storage.records import Collection, Record, RecordStore
 
-# In pending periods: a condition is flapping if its unreported occurrences add up to 2 within the last 10. It has then
-# recovered once it has been absent for 4.
+# These count a check's pending period. If that is 30 s, a condition is flapping once its unreported occurrences add up
+# to 60 s within 5 minutes. It has then recovered only after it has been absent for 2 minutes.
 FLAPPING_TOTAL_PERIODS = 2
 FLAPPING_WINDOW_PERIODS = 10
 FLAPPING_RECOVERY_PERIODS = 4
@@ -212,7 +212,8 @@ class ProblemTracker:
                 return False
             if entry.worse_since_ms is not None and not self._has_lasted(entry.worse_since_ms, check, now_ms):
                 return False
-        # Advice has no incident, so a problem ends when it turns into advice, and begins when advice turns into one.
+        # The severity "advice" has no incident. A warning that drops to advice therefore ends, and advice that rises to
+        # a warning gets a new start time.
         if observed is None or (change < 0 and observed.severity == "advice"):
             return True
         if entry.is_flapping:

@@ -20,8 +20,8 @@ from zkbridge.protocol.groups import ApplicationProblem
 from zkbridge.protocol.problems import Problem
 from zkbridge.runtime.context import Context
 
-# An application whose znodes disappear within this time of its last member has vanished. If they disappear later, it
-# was retired, unless it is reported as down.
+# If Kafka's znodes, for example, disappear within this time after its last broker has left, it is reported as vanished.
+# If they disappear later, it counts as retired, unless it is already reported as down.
 MAX_EMPTY_MS = 60_000
 # After this long without members, an application's problem already describes a complete outage.
 MIN_DOWN_MS = 15_000

@@ -1,6 +1,6 @@
 """Send one notification through Apprise. This runs in a separate process because Apprise uses 45 MB of memory.
 
-The process reads a JSON object with ``addresses``, `Notification.reached` and the result of `format_for_people` from
+The process reads a JSON object with ``addresses``, `Notification.reached` and the result of `format_for_apprise` from
 stdin. ``addresses`` is a list of Apprise URLs. Without a title, the process only validates them. It prints an object
 with ``failed``, the indexes of the URLs that failed or are unsupported, and ``failure``, the fields of the last
 `Failure` or null. It never prints the URLs, because they contain credentials.
@@ -52,7 +52,8 @@ def is_allowed(url: str, schema: str, parameters: list[str]) -> bool:
     # A key with the prefix +, - or : is a header or a template's variable.
     if any(parsed[f"qsd{prefix}"] for prefix in "+-:"):
         return False
-    # Plugins decode some values twice, but not the login, so a password can contain "%0A".
+    # Reject control characters even if they are encoded twice, because plugins decode "%250A" to a newline. They decode
+    # the login only once, so a password can contain the text "%0A".
     return unquote(url).isprintable() and unquote(unquote(re.sub(r"^\w+://[^/?#]*@", "", url))).isprintable()
 
 

@@ -43,7 +43,8 @@ class Failure(NamedTuple):
     Attributes:
         error: The cause and the remedy, in whole sentences.
         retry_after_seconds: How long the service has asked Zooscope to send nothing.
-        reached: Only if some recipients of a mail should be tried again: the others. See `Notification.reached`.
+        reached: Hashes of the addresses that have accepted a mail or refused it permanently, which a retry skips. It
+            is empty if no recipient needs a retry.
     """
 
     error: str

@@ -18,7 +18,7 @@ MIN_RECOVERY_MS = 60_000
 
 @dataclass
 class FurtherFailures:
-    """Compare the failed members of one problem with those that one receiver has been told about.
+    """Compare the failed members of one problem with those that one receiver has been notified of.
 
     For example, after a notification about broker 1, an update is due once broker 2 has been down for the pending
     period. If broker 1 had returned by then, another update is due once both are down together.

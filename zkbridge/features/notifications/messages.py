@@ -236,7 +236,7 @@ def format_for_webhook(notification: Notification) -> dict[str, Any]:
     return payload
 
 
-def format_for_people(notification: Notification, cluster_title: str = "") -> dict[str, str]:
+def format_for_apprise(notification: Notification, cluster_title: str = "") -> dict[str, str]:
     """Return the title, body, type, key and link of an Apprise notification.
 
     The message and the evidence can contain znode names and data, such as '@all' or a URL. Apprise escapes those for

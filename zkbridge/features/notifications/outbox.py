@@ -57,7 +57,7 @@ MAX_RETRY_DELAY_SECONDS = 60.0
 RETRY_SECONDS_PER_NOTIFICATION = 3.0
 # After a rejected login, nothing but a test is sent for this long, because frequent attempts can lock the account.
 LOGIN_RETRY_DELAY_SECONDS = 300.0
-# A receiver that answers with a redirect may have acted on each attempt.
+# A receiver may process a POST and then redirect, so each further attempt can create a duplicate message.
 MAX_REDIRECTED_ATTEMPTS = 3
 
 # Resolutions outlive their problems, so these limits bound what a broken receiver can accumulate.
@@ -343,7 +343,10 @@ class Outbox:
                 self._failures.setdefault(key, FurtherFailures()).observe(problem, now_ms)
 
     def _follow(self, alert: Alert, pending: Container[str], now_ms: Ms) -> Alert | None:
-        """Return the alert without the members that have ended, or None if there is nothing to tell about it."""
+        """Remove the problems that have ended from an alert, and add its resolution if none remain.
+
+        Return None for an alert that was never sent and no longer has to be, such as one whose problem is now silenced.
+        """
         if not alert.members:
             return alert
         keep_ms = KEEP_FIRING_MS if alert.firing.alert == APPLICATION.id else 0
@@ -404,7 +407,8 @@ class Outbox:
 
     def _choose_alert(self, new: Notification, now_ms: Ms) -> tuple[str, Severity]:
         """Return the `Notification.problem` and the severity of the alert for a new problem."""
-        if is_mass_failure(new.problem):  # In an open group, it would be only an update.
+        # A mass failure gets its own alert. Joining an open group would only update that alert, and page no one.
+        if is_mass_failure(new.problem):
             return new.problem, new.severity
         recent = self._opened_at.setdefault((new.alert, new.severity), {})
         group = next((name for name in recent if name.startswith(GROUP_PREFIX)), "")

@@ -29,7 +29,7 @@ from zkbridge.common.clusters import is_valid_url
 from zkbridge.common.connections import SLACK_WEBHOOK_PREFIX
 from zkbridge.features.notifications import failures
 from zkbridge.features.notifications.failures import Failure, Outcome
-from zkbridge.features.notifications.messages import Notification, format_for_people, format_for_webhook
+from zkbridge.features.notifications.messages import Notification, format_for_apprise, format_for_webhook
 from zkbridge.protocol.alerts import Delivery
 from zkbridge.protocol.base import CommandError, Ms
 
@@ -179,7 +179,7 @@ class AppriseReceiver:
             return result
 
     async def _run_worker(self, notification: Notification) -> Failure | None:
-        content = format_for_people(notification, self.cluster_title)
+        content = format_for_apprise(notification, self.cluster_title)
         request = {"addresses": [self.url], "reached": notification.reached, **content}
         try:
             process = await asyncio.create_subprocess_exec(

@@ -76,17 +76,17 @@ class RuleStore:
         self._hidden = hidden
         self._database = database
         self._records = records
-        self._found: StoredRules | None = None
+        self._rules_on_disk: StoredRules | None = None
         self._lock = asyncio.Lock()
 
     async def load(self) -> None:
         """Apply the stored rules, and save what had to change. After a `StorageError`, call it again."""
-        if self._found is None:
-            self._found = await self._database.call(self._read)
+        if self._rules_on_disk is None:
+            self._rules_on_disk = await self._database.call(self._read)
             if not self._records.is_restored:  # The records of a rule can follow a renaming only in memory.
                 await self._records.synchronize()
-            self._apply(self._reconcile(self._found))
-        if self._found != StoredRules(self.stored):
+            self._apply(self._reconcile(self._rules_on_disk))
+        if self._rules_on_disk != StoredRules(self.stored):
             await self._records.synchronize()  # If the bridge stops after this, the next start chooses the same names.
             await self._database.call(self._write, self.stored)
         self.is_loaded = True

@@ -3,7 +3,7 @@
 The text is a sequence of spans. A span is plain text, a reference, or a mark. A reference points to a server, a znode
 or a node. A mark is a number that links a clause to an element of the diagram.
 
-`summary` decides the content, and `descriptions` has the template for each event.
+`wording` writes the sentences, and `descriptions` has the template for each event.
 """
 
 from __future__ import annotations

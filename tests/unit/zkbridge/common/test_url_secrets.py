@@ -6,7 +6,7 @@ import pytest
 
 from zkbridge.common.url_secrets import mask_json, mask_secrets
 from zkbridge.features.health.check import format_path
-from zkbridge.features.notifications.messages import build_notification, format_for_people, format_for_webhook
+from zkbridge.features.notifications.messages import build_notification, format_for_apprise, format_for_webhook
 from zkbridge.protocol.problems import Problem
 from zkbridge.protocol.topics import format_topic
 
@@ -67,5 +67,5 @@ def test_notification_has_no_password() -> None:
     )
     notification = build_notification(problem, "", "prod", "https://zoo.example", 0)
     assert "S3CR3T" not in str(
-        (format_for_webhook(notification), format_for_people(notification), notification.subject_name)
+        (format_for_webhook(notification), format_for_apprise(notification), notification.subject_name)
     )

@@ -9,7 +9,7 @@ from zkbridge.features.notifications.messages import (
     build_resolution,
     build_test_notification,
     describe_end,
-    format_for_people,
+    format_for_apprise,
 )
 from zkbridge.features.notifications.receivers import describe_email
 
@@ -17,7 +17,7 @@ ALERT = replace(build_test_notification("application", "warning", "", "prdo", "a
 
 
 def format_subject(**fields: Any) -> str:
-    return format_for_people(replace(ALERT, **fields), "Production")["title"]
+    return format_for_apprise(replace(ALERT, **fields), "Production")["title"]
 
 
 def test_subject_names_the_cluster_the_source_and_the_problem() -> None:
@@ -37,14 +37,14 @@ def test_long_subject_ends_with_a_whole_sentence() -> None:
 
 
 def test_resolution_repeats_the_subject_and_keeps_the_key_under_a_new_title() -> None:
-    resolved = format_for_people(build_resolution(ALERT, "Resolved after 5 s", 1), "Production")
+    resolved = format_for_apprise(build_resolution(ALERT, "Resolved after 5 s", 1), "Production")
     assert resolved["title"] == "[RESOLVED] Production: Broker 1 is missing (Zooscope)"
-    assert resolved["key"] == format_for_people(ALERT, "Prdo")["key"]
+    assert resolved["key"] == format_for_apprise(ALERT, "Prdo")["key"]
 
 
 def test_problem_that_lasts_is_not_titled_as_resolved() -> None:
     eased = build_resolution(ALERT, describe_end(ALERT, None, "warning"), 1)
-    assert format_for_people(eased)["title"].startswith("[NOW A WARNING]")
+    assert format_for_apprise(eased)["title"].startswith("[NOW A WARNING]")
 
 
 @pytest.mark.parametrize(

@@ -16,7 +16,7 @@ from tests.unit.zkbridge.features.notifications.fake_receiver import SECRET, Rec
 from zkbridge.features.health.check import Check
 from zkbridge.features.notifications import failures, receivers
 from zkbridge.features.notifications.failures import Failure, Outcome
-from zkbridge.features.notifications.messages import Notification, build_notification, derive_key, format_for_people
+from zkbridge.features.notifications.messages import Notification, build_notification, derive_key, format_for_apprise
 from zkbridge.features.notifications.receivers import (
     AppriseReceiver,
     InvalidUrlError,
@@ -122,13 +122,13 @@ async def test_receivers_trust_the_certificate_file_and_name_other_certificates(
     ],
 )
 def test_text_from_znodes_cannot_mention_or_link(markup: str) -> None:
-    body = format_for_people(make_notification(f"/a{markup} is full."))["body"]
+    body = format_for_apprise(make_notification(f"/a{markup} is full."))["body"]
     assert markup not in body
     assert markup in body.replace("\u200b", "")
 
 
 def test_message_has_a_bounded_size() -> None:
-    assert len(format_for_people(make_notification("@" * 1_000_000, "x" * 5_000))["body"]) < 1_900
+    assert len(format_for_apprise(make_notification("@" * 1_000_000, "x" * 5_000))["body"]) < 1_900
 
 
 async def test_chat_message_has_the_remedy_the_text_and_the_link(receiver: Receiver) -> None:
