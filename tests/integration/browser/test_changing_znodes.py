@@ -119,7 +119,7 @@ def test_create_and_delete_znode_by_keyboard(operator: Page, demo: Demo) -> None
 
 @pytest.mark.thorough
 def test_path_scoped_user_can_write_only_under_granted_path(open_page: OpenPage, demo: Demo) -> None:
-    demo.manage("users", "add", "ann", "--password-file", "-", typed="a long sentence for ann\n")
+    demo.manage("users", "add", "ann", "--role", "viewer", "--password-file", "-", typed="a long sentence for ann\n")
     for permission in ("znode.create", "znode.set", "znode.delete"):
         demo.manage("users", "grant", "ann", permission, "--path", ROOT_PATH)
     ann = open_page(None)
