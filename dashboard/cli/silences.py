@@ -22,7 +22,7 @@ When = timedelta | time | datetime
 
 def parse_when(text: str) -> When:
     """Parse a delay, a time of day or an ISO 8601 time, or raise `ValueError`."""
-    with contextlib.suppress(ValueError):
+    with contextlib.suppress(ValueError, OverflowError):
         return timedelta(seconds=options.parse_duration(text))
     try:
         return time.fromisoformat(text) if re.match(r"\d\d:", text) else datetime.fromisoformat(text)
@@ -77,7 +77,10 @@ def add(start: When | None, end: When | None, duration: int | None, **fields: st
     if empty := [name for name, value in fields.items() if value == ""]:
         # An unset shell variable must not silence the whole cluster.
         raise click.UsageError(f"--{empty[0]} must not be empty.")
-    period_seconds = resolve_period(start, end, datetime.now(UTC).timestamp())
+    try:
+        period_seconds = resolve_period(start, end, datetime.now(UTC).timestamp())
+    except (ValueError, OverflowError):  # For example, 22:00 after the last day of the year 9999.
+        raise click.UsageError("--start or --end is too far from now.") from None
     start_ms, end_ms = (None if seconds is None else round(seconds * 1000) for seconds in period_seconds)
     body = {**fields, "starts_at": start_ms, "expires_at": end_ms, "duration_seconds": duration}
     announce_cluster(options.get_flags().cluster)

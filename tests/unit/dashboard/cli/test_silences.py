@@ -6,8 +6,9 @@ from datetime import datetime
 
 import click
 import pytest
+from click.testing import CliRunner
 
-from dashboard.cli.silences import parse_when, resolve_period
+from dashboard.cli.silences import add, parse_when, resolve_period
 
 
 @pytest.fixture(autouse=True)
@@ -56,3 +57,8 @@ def test_times_in_the_repeated_hour_mean_the_same_night() -> None:
 def test_long_silence_into_the_next_day_needs_a_date(start: str, end: str) -> None:
     with pytest.raises(click.UsageError, match=f"--end 2026-03-11T{end}"):
         resolve("10 06:26", start, end)
+
+
+@pytest.mark.parametrize("start", ["999999999w", "999999w", "0001-01-01", "9999-12-31T23:59"])
+def test_start_beyond_the_calendar_is_a_usage_error(start: str) -> None:
+    assert CliRunner().invoke(add, ["--reason", "x", "--start", start, "--end", "22:00"]).exit_code == 2
