@@ -50,6 +50,7 @@ DEFAULT_METRICS_FILE = "zooscope_backup.prom"
     help="Required unless the file sets learner: tls if the servers have sslQuorum=true, or quorum-tls if they do but "
     "the client port has no TLS.",
 )
+@click.option("--ignore-backlog", is_flag=True, help="Keep downloading even if writes pile up in the leader's heap.")
 @click.option("--data-dir", type=flags.PATH, metavar="DIR", help="A server's dataDir, or its version-2.")
 @click.option("--log-dir", type=flags.PATH, metavar="DIR", help="With --data-dir: the dataLogDir, if it is set.")
 @click.option("--output", type=flags.PATH, required=True, metavar="DIR", help="Directory that holds the backups.")
@@ -66,6 +67,7 @@ DEFAULT_METRICS_FILE = "zooscope_backup.prom"
 def take_backup(
     name: str,
     learner: str | None,
+    ignore_backlog: bool,
     data_dir: Path | None,
     log_dir: Path | None,
     output: Path,
@@ -80,9 +82,8 @@ def take_backup(
     """
     interrupt_on_termination()
     try:
-        return _run(
-            _read_source(name, learner, data_dir, log_dir), output, keep, metrics_file or output / DEFAULT_METRICS_FILE
-        )
+        source = _read_source(name, learner, data_dir, log_dir, ignores_backlog=ignore_backlog)
+        return _run(source, output, keep, metrics_file or output / DEFAULT_METRICS_FILE)
     except OSError as error:
         message = f"Cannot write to {error.filename2 or error.filename or output}: {error.strerror}."
         if error.errno in (errno.ENOSPC, errno.EDQUOT):
@@ -126,7 +127,9 @@ def _explain_pinning(backup: Manifest, output: Path) -> str:
     return "\n".join(lines)
 
 
-def _read_source(name: str, learner: str | None, data_dir: Path | None, log_dir: Path | None) -> Source:
+def _read_source(
+    name: str, learner: str | None, data_dir: Path | None, log_dir: Path | None, *, ignores_backlog: bool
+) -> Source:
     if data_dir and (learner or name or flags.is_given("zookeeper") or flags.is_given("config")):
         raise click.UsageError("--zookeeper, --config, --cluster and --learner cannot be used with --data-dir.")
     if log_dir and not data_dir:
@@ -148,7 +151,7 @@ def _read_source(name: str, learner: str | None, data_dir: Path | None, log_dir:
             raise click.UsageError(f"{message}. Remove {hosts.chroot} from --zookeeper.")
         print(f"Warning: {message}, and not only {hosts.chroot}.", file=sys.stderr)
         cluster = replace(cluster, zookeeper=replace(hosts, chroot="").normalized)
-    return QuorumPort(cluster, has_plain_client_port=learner == "quorum-tls")
+    return QuorumPort(cluster, has_plain_client_port=learner == "quorum-tls", ignores_backlog=ignores_backlog)
 
 
 def _write_metrics(path: Path, zookeeper: str, output: Path, has_succeeded: bool) -> None:

@@ -85,10 +85,16 @@ class BackupError(Exception):
 
 @dataclass(frozen=True)
 class QuorumPort:
-    """A running ensemble. With ``has_plain_client_port``, the TLS settings apply only to the quorum port."""
+    """A running ensemble.
+
+    Attributes:
+        has_plain_client_port: Whether the TLS settings apply only to the quorum port.
+        ignores_backlog: Whether the download continues however many writes wait in the leader's heap.
+    """
 
     cluster: Cluster
     has_plain_client_port: bool = False
+    ignores_backlog: bool = False
 
     @property
     def name(self) -> str:
@@ -392,14 +398,14 @@ async def _download(source: QuorumPort, directory: Path) -> int:
     directory.mkdir(parents=True)
     errors = []
     for address, client_addresses in voters.items():  # Only the leader listens on its quorum port.
-        query = functools.partial(query_progress, client_addresses, client_tls)
+        query = functools.partial(query_progress, [] if source.ignores_backlog else client_addresses, client_tls)
         try:
             last_zxid = await _download_from(address, tls if cluster.learner == "tls" else None, query, directory)
         except LearnerError as error:
             if error.info.code == "learner-backlog":
                 raise BackupError(
                     f"The download was stopped to protect the leader. {error.info.message} The link is too slow for "
-                    f"the write rate. {DATA_DIR_HINT}"
+                    f"the write rate. {DATA_DIR_HINT} If the leader has enough free heap, pass --ignore-backlog."
                 ) from None
             errors.append(error.info)
             continue
@@ -444,7 +450,9 @@ async def _download_from(
     return last_zxid
 
 
-async def _find_quorum_ports(cluster: Cluster, tls: TlsContext | None) -> tuple[dict[LeaderAddress, set[Address]], int]:
+async def _find_quorum_ports(
+    cluster: Cluster, tls: TlsContext | None
+) -> tuple[dict[LeaderAddress, list[Address]], int]:
     """Return the voters' quorum ports and a committed zxid, from the first server that grants a session.
 
     Each quorum port maps to the client ports that tell the progress of that voter, if it is the leader.
@@ -487,7 +495,7 @@ async def _find_quorum_ports(cluster: Cluster, tls: TlsContext | None) -> tuple[
             # The configuration lacks a secure port, and a `clientPort` from zoo.cfg. Servers usually share those.
             client_port = spec.client_port if spec.client_port and tls is None else port
             leaders = known_leaders or [(voter_host, client_port)]
-            voters[LeaderAddress(voter_host, spec.quorum_port)] = {(host, port), *leaders}
+            voters[LeaderAddress(voter_host, spec.quorum_port)] = [*leaders, (host, port)]
         return voters, connection.zxid
     if tls is not None:
         lines.append("If only the quorum port uses TLS, use --learner quorum-tls.")

@@ -8,14 +8,14 @@ sample per poll. The larger estimate therefore counts.
 
 from __future__ import annotations
 
-import asyncio
+import contextlib
 from collections import deque
 from collections.abc import Iterable
 from statistics import fmean
 from typing import NamedTuple
 
 from zkbridge.zookeeper.four_letter_words import FourLetterWordError
-from zkbridge.zookeeper.srvr import SrvrReply, query_srvr
+from zkbridge.zookeeper.srvr import query_srvr
 from zkbridge.zookeeper.tls import TlsContext
 
 # A QuorumPacket, its array's header and its node in the queue.
@@ -38,16 +38,13 @@ class LeaderProgress(NamedTuple):
 
 
 async def query_progress(servers: Iterable[tuple[str, int]], tls: TlsContext | None) -> LeaderProgress:
-    """Ask ``servers`` with ``srvr``. Each of them knows the zxid, but only the leader knows the size of a proposal."""
-
-    async def query(host: str, port: int) -> SrvrReply:
-        try:
-            return await query_srvr(host, port, QUERY_TIMEOUT_SECONDS, tls=tls)
-        except FourLetterWordError:
-            return SrvrReply("")
-
-    replies = await asyncio.gather(*(query(host, port) for host, port in servers))
-    return LeaderProgress(max(reply.zxid or 0 for reply in replies), max(reply.proposal_bytes for reply in replies))
+    """Return what the first of ``servers`` to answer ``srvr`` reports. Only a leader knows the size of a proposal."""
+    for host, port in servers:
+        with contextlib.suppress(FourLetterWordError):
+            reply = await query_srvr(host, port, QUERY_TIMEOUT_SECONDS, tls=tls)
+            if reply.zxid:
+                return LeaderProgress(reply.zxid, reply.proposal_bytes)
+    return LeaderProgress()
 
 
 class LearnerBacklog:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import time
 from collections import Counter
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 from typing import Any
 
@@ -136,11 +136,23 @@ def test_backup_leaves_no_backlog_in_the_leader(tmp_path: Path) -> None:
         print(f"\n  {backup.exception()}", end="")
         assert list(output.iterdir()) == []
 
-        ensemble.link.megabits_per_second = 100
-        with ensemble.unharmed_by("backup over a faster link"):
-            backup = executor.submit(back_up, source, output, None)
-            while not backup.done():
-                flood(ensemble, "/busy", data, 2)
+
+@pytest.mark.parametrize(("megabits_per_second", "ignores_backlog"), [(100, False), (12, True)])
+def test_backup_survives_bursts_that_end_with_a_large_write(
+    tmp_path: Path, megabits_per_second: int, ignores_backlog: bool
+) -> None:
+    """The leader's last proposal is then no sample of its queue."""
+    tree = {"/busy": b"x" * 100_000} | {f"/large/{number}": b"x" * WRITE_BYTES for number in range(1_000)}
+    with MeasuredEnsemble(tmp_path, tree) as ensemble, ThreadPoolExecutor(1) as executor:
+        ensemble.link.megabits_per_second = megabits_per_second
+        source = QuorumPort(Cluster("", ensemble.linked_hosts, learner="plain"), ignores_backlog=ignores_backlog)
+        (output := tmp_path / "backups").mkdir()
+        backup = executor.submit(back_up, source, output, None)
+        while not backup.done():
+            for _ in range(300):
+                ensemble.bystander.set_async("/busy", b"x")
+            ensemble.bystander.set("/busy", tree["/busy"])
+            wait([backup], timeout=0.3)
         assert backup.result()[0].znode_count > len(tree)
 
 
