@@ -208,7 +208,7 @@ def test_restore_after_further_elections(tmp_path: Path) -> None:
         # Follow the documented steps, but leave server 3 with its old data.
         directories = [ensemble.home(server) / "data/version-2" for server in "123"]
         guide = (DEPLOY.parent / "docs/operations/backups.md").read_text()
-        options = re.findall(r"datadir recover \S+ --output recovered (.*)", guide)[0]
+        options = re.findall(r"datadir recover \S+ --output recovered(.*)", guide)[0]
         result = run_datadir("recover", backup, "--output", tmp_path / "recovered", *options.split())
         assert result.returncode == 0, result.stderr
         for directory in directories[:2]:
