@@ -96,6 +96,10 @@ class SampleCluster(ManagedService):
             self._sessions[name].start(TIMEOUT_SECONDS)
         return self._sessions[name]
 
+    def _join_election(self, prefix: str, owner: str, value: bytes = b"") -> None:
+        """Let ZooKeeper number the znode. A number ahead of its parent's counter would be reported as a problem."""
+        self._session(owner).create(prefix, value, ephemeral=True, sequence=True, makepath=True)
+
     def _write_load(self) -> None:
         offset = 0
         while not self._stopped.wait(WRITE_INTERVAL_SECONDS):
@@ -147,7 +151,7 @@ class SampleCluster(ManagedService):
             node = f"{name}:8983_solr"
             session_id = self._session(name).client_id[0]
             self.put(f"/solr/live_nodes/{node}", owner=name)
-            self.put(f"/solr/overseer_elect/election/{session_id}-{node}-n_{number:010}", owner=name)
+            self._join_election(f"/solr/overseer_elect/election/{session_id}-{node}-n_", name)
             replicas[f"core_node{number}"] = {"node_name": node, "state": "active"}
         replicas["core_node1"]["leader"] = "true"
         self.put("/solr/overseer_elect/leader", {}, owner="solr-1")
@@ -186,4 +190,4 @@ class SampleCluster(ManagedService):
     def _create_curator_latch(self) -> None:
         for number in (1, 2):
             name = f"scheduler-{number}"
-            self.put(f"/scheduler/_c_{UUID(int=number)}-latch-{number:010}", name.encode(), owner=name)
+            self._join_election(f"/scheduler/_c_{UUID(int=number)}-latch-", name, name.encode())
