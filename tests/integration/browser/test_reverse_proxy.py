@@ -70,6 +70,7 @@ def test_writes_and_live_updates_work_through_nginx(chromium: Browser, links: di
     operator.find("dialog[open]").get_by_role("button", name="Create").click()
     expect(viewer.row("/through-nginx")).to_be_visible()
     operator.button("Share").click()
+    operator.tab.get_by_label("Include values").check()
     expect(operator.find("dialog[open] .url")).to_have_text(links["viewer"])
     for page in (operator, viewer):
         page.check_links()

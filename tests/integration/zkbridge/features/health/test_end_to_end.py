@@ -59,8 +59,9 @@ async def test_critical_problem_is_reported_everywhere_and_can_be_silenced(
         assert (await asyncio.to_thread(operator.post, "/api/silences", silence))[0] == 200
         await page.until("the problem is silenced", lambda: "silence" in get_problem())
         assert page.values["health"]["status"] == "critical"
-        (entry,) = (await asyncio.to_thread(operator.get, "/api/audit?action=health.silence"))["entries"]
+        entry, refusal = (await asyncio.to_thread(operator.get, "/api/audit?action=health.silence"))["entries"]
         assert (entry["user"], entry["target"], entry["parameters"]) == ("operator", PROBLEM_ID, silence)
+        assert (refusal["result"], refusal["code"]) == ("failed", "not-permitted")
 
         # By default, anyone can write to any znode. The ACL scan reports this as security advice.
         assert (await asyncio.to_thread(operator.post, "/api/health/scan", {"scan": "acls"}))[0] == 200
