@@ -167,7 +167,7 @@ def test_unreadable_parent_is_not_taken_for_a_leaf(cli: Client, zk: KazooClient)
     counts = json.loads(cli.run("diff /partial /whole --format json").stdout)["report"]["counts"]
     assert (counts["unreadable"], counts["only-right"]) == (2, 0)
     cli.text("ls /partial/locked", 2)
-    for flags in ("--name child --depth 2 --dry-run", "--recursive --include-changes -y"):
+    for flags in ("--name child --depth 2 --dry-run", "--recursive --include-changes --destroy-unreadable -y"):
         assert "not allowed to list" in str(cli.run(f"rm /partial {flags}").stderr)
     zk.delete("/partial", recursive=True)
 
