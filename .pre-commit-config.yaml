@@ -21,13 +21,13 @@ repos:
         pass_filenames: false
       - id: prettier
         name: prettier
-        entry: sh -c 'PATH="$PWD/.venv/node:$PATH" npm --prefix static run --silent format'
+        entry: npm --prefix static run --silent format
         language: system
         files: ^static/
         pass_filenames: false
       - id: oxlint
         name: oxlint
-        entry: sh -c 'PATH="$PWD/.venv/node:$PATH" npm --prefix static run --silent lint'
+        entry: npm --prefix static run --silent lint
         language: system
         files: ^static/.*\.(ts|js)$
         pass_filenames: false

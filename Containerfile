@@ -3,9 +3,9 @@
 #   docker build --file Containerfile --tag zooscope .
 #   docker build --file Containerfile --tag zooscope-demo --target demo .
 
-ARG NODE_IMAGE=node:22-slim
+ARG NODE_IMAGE=node:26-slim
 # It must be based on Debian.
-ARG PYTHON_IMAGE=python:3.13-slim-trixie
+ARG PYTHON_IMAGE=python:3.15-slim-trixie
 
 FROM ${NODE_IMAGE} AS front-end
 WORKDIR /source/static

@@ -19,7 +19,7 @@ PREBUILT = "static/prebuilt"
 # The front end includes these documentation pages, so its build needs copies.
 SERVED_PAGES = ("docs/operations/health.md", "docs/guide/applications.md", "docs/teaching/self-study.md")
 
-NODE_REQUIREMENT = "Building Zooscope's front end requires Node.js 20.19, or 22.12 or newer"
+NODE_REQUIREMENT = "Building Zooscope's front end requires Node.js 26 or newer"
 
 
 class BuildWithFrontEnd(build_py):
@@ -59,10 +59,7 @@ def add_front_end(destination: Path) -> None:
         return
     npm = shutil.which("npm")
     if npm is None:
-        raise ExecError(
-            f"{NODE_REQUIREMENT}, but npm is not on the PATH. "
-            "Install Node.js, or run 'make release', which downloads it, and install the wheel from dist/."
-        )
+        raise ExecError(f"{NODE_REQUIREMENT}, but npm is not on the PATH. Install Node.js, or use a wheel.")
     # Build in a temporary directory, so that the checkout's node_modules is neither used nor changed.
     with tempfile.TemporaryDirectory() as directory:
         source = Path(directory, "static")

@@ -4,7 +4,7 @@ import contextlib
 import gc
 from collections.abc import Iterator
 
-# A page of a job or a batch of changes has thousands of short-lived objects. With Python 3.11's default of 700, they
+# A page of a job or a batch of changes has thousands of short-lived objects. With Python's default of 2,000, they
 # would be scanned several times, and then cause full collections.
 YOUNG_COLLECTION_THRESHOLD = 10_000
 

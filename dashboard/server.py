@@ -6,7 +6,6 @@ following problems, for which neither library has a setting or a hook:
 - daphne stores the whole request body, however large, before the application can authenticate the client.
 - Twisted keeps a connection open as long as one byte arrives per minute, and accepts any number of connections.
 - daphne buffers responses without limit, however slowly the client reads (django/daphne#170).
-- daphne leaves the connection open if the application fails after the response has started.
 - daphne cannot send the WebSocket close codes 1011 and 1012, and raises an error for a message to a closing socket.
 - daphne has no ASGI lifespan events, through which jobs could clean up before the process exits.
 
@@ -355,7 +354,6 @@ class StreamingRequest(WebRequest):
 
     channel: LimitedChannel
     body: BodyStream | None = None
-    _has_response = False
     _is_discarding_body = False
 
     def gotLength(self, length: int | None) -> None:
@@ -385,24 +383,13 @@ class StreamingRequest(WebRequest):
             self._is_discarding_body = True
             self.channel.discard_body(self)
 
-    def handle_reply(self, message: dict[str, Any]) -> None:
-        super().handle_reply(message)
-        self._has_response = True
-
-    def handle_exception(self, exception: Exception) -> None:
-        """Send a 500 response, or abort the connection if a response has already started."""
-        if not self._has_response:
-            super().handle_exception(exception)
-        elif not self.finished and self.channel is not None:
-            self.transport.abortConnection()
-
 
 class AnyCloseCodeProtocol(WebSocketProtocol):
     """A WebSocket that can send standard close codes. autobahn's ``sendClose`` accepts only 1000 and 3000-4999."""
 
-    def serverClose(self, code: int | None = None) -> None:
+    def serverClose(self, code: int | None = None, reason: str | None = None) -> None:
         if self.state == self.STATE_OPEN:
-            self.sendCloseFrame(code or 1000)
+            self.sendCloseFrame(code or 1000, reason.encode() if reason else None)
 
     def serverSend(self, content: str | bytes, binary: bool = False) -> None:
         """Drop a message during the closing handshake, of which the application learns only afterward."""

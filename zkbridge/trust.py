@@ -16,9 +16,9 @@ _MISMATCH_CODES = (62, 64)
 def configure(context: ssl.SSLContext) -> ssl.SSLContext:
     """Make a context also trust the system's store, ``SSL_CERT_FILE`` and ``SSL_CERT_DIR``, and return it.
 
-    It then accepts the same certificates as curl, on every version of Python. Python 3.13 turned on two flags. One
-    rejects a CA that lacks optional extensions, such as one from ``openssl req -x509``. The other lets a trusted
-    intermediate CA end a chain. Neither affects the verification of names, signatures or expiry.
+    It then accepts the same certificates as curl. Python's strict mode would reject a CA that lacks optional
+    extensions, such as one from ``openssl req -x509``, and without partial chains, a trusted intermediate CA could not
+    end a chain. Neither flag affects the verification of names, signatures or expiry.
     """
     context.verify_flags = context.verify_flags & ~ssl.VERIFY_X509_STRICT | ssl.VERIFY_X509_PARTIAL_CHAIN
     paths = ssl.get_default_verify_paths()

@@ -20,11 +20,14 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version: "3.15"
+      - uses: actions/setup-node@v5
+        with:
+          node-version: "26"
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
-          java-version: "21"
+          java-version: "25"
       - name: Start the demo, and kill the leader
         run: |
           make demo > demo.log 2>&1 &
@@ -48,10 +51,13 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.15"
+      - uses: actions/setup-node@v5
+        with:
+          node-version: "26"
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
-          java-version: "21"
+          java-version: "25"
       - run: make test
       - if: failure()
         uses: actions/upload-artifact@v4

@@ -17,6 +17,12 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.15"
+      - uses: actions/setup-node@v5
+        with:
+          node-version: "26"
       - run: make release
       - name: Check that the tag is the version
         run: ls "dist/zooscope-${GITHUB_REF_NAME#v}-py3-none-any.whl"
@@ -39,7 +45,7 @@ jobs:
     uses: ./.github/workflows/test.yml
     with:
       targets: >-
-        ["test-all", "check", "docs", "test-long SUITE=compatibility", "test-long SUITE=newest-python",
+        ["test-all", "check", "docs", "test-long SUITE=compatibility",
         "test-long SUITE=browsers", "test-long SUITE=release", "test-long SUITE=postgres", "test-long SUITE=deployment"]
 
   # course.html is not in SHA256SUMS, because publish.yml checks that list against the Python packages alone.
@@ -51,6 +57,12 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.15"
+      - uses: actions/setup-node@v5
+        with:
+          node-version: "26"
       - run: make course
       - uses: actions/upload-artifact@v4
         with:

@@ -25,11 +25,11 @@ jobs:
       matrix:
         target: >-
           ${{ fromJSON(inputs.targets
-          || '["test", "docs", "test-long SUITE=compatibility", "test-long SUITE=newest-python",
+          || '["test", "docs", "test-long SUITE=compatibility",
           "test-long SUITE=browsers", "test-long SUITE=release"]') }}
     # The Makefile installs Debian 12's packages of ZooKeeper, Chromium, Firefox and WebKit. Ubuntu has Chromium and Firefox only as snaps.
     container:
-      image: python:3.11-bookworm
+      image: python:3.15-bookworm
       # --init reaps the servers that the tests kill. Buildah needs to mount file systems, and cannot keep its own
       # overlay on the container's. The suite macos-limits creates a network namespace.
       options: >-
@@ -43,7 +43,10 @@ jobs:
           fetch-depth: 0 # The guard of the saved states reads their history, and the upgrade suite runs earlier commits.
       - name: Let root use the checkout, which belongs to the runner's user
         run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      # For Solr, the newest Python, geckodriver and the deployment tools.
+      - uses: actions/setup-node@v5
+        with:
+          node-version: "26"
+      # For Solr, geckodriver, the deployment tools and the image test.
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

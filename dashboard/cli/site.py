@@ -44,7 +44,7 @@ def require_front_end() -> None:
     if not (STATIC_DIR / LAST_BUILT_FILE).exists():
         command = shlex.join(["npm", "--prefix", str(STATIC_DIR.parent), "run", "setup"])
         raise click.ClickException(
-            f"The front end has not been built. With Node.js 20.19, or 22.12 or newer, run: {command}"
+            f"The front end has not been built. With Node.js 26 or newer, run: {command}"
         )
 
 

@@ -531,8 +531,6 @@ def _create_ssl_context(bridges: Bridges) -> ssl.SSLContext:
     except OSError as error:
         file = error.filename or f"{bridges.ca}, {bridges.certificate} or {bridges.key}"
         raise OSError(f"cannot load {file} from the 'bridges' table: {error.strerror or error}") from None
-    # This is the default from Python 3.13 on. Setting it everywhere keeps an upgrade from invalidating certificates.
-    context.verify_flags |= ssl.VERIFY_X509_STRICT
     return context
 
 

@@ -244,10 +244,7 @@ class RunningEnsemble(ManagedService):
         process.send_signal(signal_number)
         if signal_number != signal.SIGSTOP or process.returncode is not None:
             return
-        if hasattr(os, "waitid"):
-            os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
-        else:  # macOS has waitid only since Python 3.13.
-            wait_for("the server has stopped", lambda: psutil.Process(process.pid).status() == psutil.STATUS_STOPPED)
+        os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def kill(self, server: str) -> None:
         """Kill a server with SIGKILL, and wait until it has exited."""

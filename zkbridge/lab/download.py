@@ -102,7 +102,7 @@ def _try_install(url: str, home: Path) -> str | None:
 
 
 def _unpack(archive: str, home: Path) -> None:
-    """Extract only the files in lib. Python before 3.11.4 has no filter for a safe ``extractall``."""
+    """Extract only the files in lib."""
     with tarfile.open(archive) as tar:
         for member in tar:
             match PurePosixPath(member.name).parts:

@@ -328,7 +328,7 @@ class _HubConnection:
 class _AcceptedSocket(socket.socket):
     """A connection that sets `_peer_address` whenever asyncio reads from it.
 
-    Setting it in ``accept`` is not enough: since Python 3.15, a connection does not inherit the context of that call.
+    Setting it in ``accept`` is not enough: a connection does not inherit the context of that call.
     """
 
     def __init__(self, connection: socket.socket, host: str) -> None:
@@ -433,7 +433,6 @@ def _load_tls_context(settings: Bridges) -> ssl.SSLContext:
         file = error.filename or f"{settings.ca}, {settings.certificate} or {settings.key}"
         raise ListenError(f"Cannot load {file} from the 'bridges' table: {error.strerror or error}.") from None
     context.verify_mode = ssl.CERT_REQUIRED
-    context.verify_flags |= ssl.VERIFY_X509_STRICT  # The default from Python 3.13 on.
     return context
 
 

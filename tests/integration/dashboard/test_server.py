@@ -46,7 +46,7 @@ OVERRIDES = {
         "connectionMade connectionLost dataReceived lineReceived lineLengthExceeded allHeadersReceived "
         "allContentReceived requestDone timeoutConnection pauseProducing resumeProducing MAX_LENGTH totalHeadersSize"
     ),
-    server.StreamingRequest: "gotLength handleContentChunk requestReceived finish handle_reply handle_exception",
+    server.StreamingRequest: "gotLength handleContentChunk requestReceived finish",
     server.AnyCloseCodeProtocol: "serverClose serverSend",
     server.Server: "kill_all_applications create_application handle_reply",
 }

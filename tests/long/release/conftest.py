@@ -7,6 +7,7 @@ import pwd
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
@@ -37,6 +38,7 @@ def user(wheel: Path) -> Iterator[User]:
         programs = home / ".local/bin"
         programs.mkdir(parents=True)
         (programs / "pipx").symlink_to(pipx)
+        (programs / "python3.15").symlink_to(Path(sys.executable).resolve())
         shutil.copy(wheel, home)
         shutil.copy(ROOT / ".constraints.txt", home)
         # Keep the settings that pip needs to reach the package index.
@@ -48,5 +50,5 @@ def user(wheel: Path) -> Iterator[User]:
             subprocess.run(["chown", "-hR", str(nobody.pw_uid), home], check=True)
             prefix = ["setpriv", f"--reuid={nobody.pw_uid}", f"--regid={nobody.pw_gid}", "--clear-groups", *prefix]
         user = User(home, prefix)
-        user.run("pipx install ./zooscope-*.whl")
+        user.run("pipx install --python python3.15 ./zooscope-*.whl")
         yield user

@@ -63,11 +63,9 @@ def read_commands(heading: str) -> str:
     return match[1]
 
 
-def test_certificates_work_on_each_python_version(tmp_path: Path) -> None:
+def test_certificates_pass_strict_verification(tmp_path: Path) -> None:
     subprocess.run(["sh", "-ec", read_commands("Create the certificates")], cwd=tmp_path, check=True)
-    bare_pythons = [ROOT / f".venv/bare-python-{version}/bin/python" for version in ("3.13", "3.14")]
-    for python in (Path(sys.executable), *bare_pythons):
-        subprocess.run([python, "-c", HANDSHAKE], cwd=tmp_path, check=True, timeout=30)
+    subprocess.run([sys.executable, "-c", HANDSHAKE], cwd=tmp_path, check=True, timeout=30)
 
 
 class Host:
@@ -197,7 +195,7 @@ def test_example_survives_the_loss_of_a_host(tmp_path: Path, stack: ExitStack) -
         "listen 443": f"listen HERE:{https_port}",
         "/etc/ssl/certs/zoo.example.pem": str(certificate),
         "/etc/ssl/private/zoo.example.key": str(key),
-        "/usr/bin/python3 -m venv": ":",
+        "python3.15 -m venv": ":",
         "/opt/zooscope/bin/pip install": ":",
     }
     workstation, first, second, database = (

@@ -116,7 +116,6 @@ class PublishedTopics:
         """Reread the displayed znodes periodically, because an ACL change fires no watch."""
         while True:
             with contextlib.suppress(TimeoutError):
-                # Before Python 3.12, asyncio.wait_for can swallow a cancellation.
                 async with asyncio.timeout(ACL_POLL_INTERVAL_SECONDS):
                     await self._needs_acl_check.wait()
             self._needs_acl_check.clear()

@@ -147,7 +147,7 @@ async def _try_addresses(znodes: list[PicturedZnode]) -> list[PicturedZnode]:
 async def _is_reachable(address: str) -> bool:
     host, _, port = address.partition(":")
     try:
-        async with asyncio.timeout(SHORT_TIMEOUT_SECONDS):  # In Python 3.11, wait_for() can swallow a cancellation.
+        async with asyncio.timeout(SHORT_TIMEOUT_SECONDS):
             _, writer = await asyncio.open_connection(host, int(port))
     except OSError:
         return False

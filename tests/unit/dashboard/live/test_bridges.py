@@ -226,7 +226,7 @@ async def test_hub_skips_bridges_that_accept_connections_but_hang(
 
 
 async def test_ca_without_key_usage_is_rejected_with_a_hint(socket_dir: Path, caplog: pytest.LogCaptureFixture) -> None:
-    """A plain ``openssl req -x509`` creates such a CA. Python before 3.13 would accept it."""
+    """A plain ``openssl req -x509`` creates such a CA."""
     credentials = issue_credentials(CertificateAuthority(socket_dir / "plain", has_key_usage=False))
     (port,) = free_ports(1)
     server = await start_bridge(socket_dir, "run", credentials, port)
