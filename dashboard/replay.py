@@ -103,7 +103,7 @@ class _RecordDecoder:
         try:
             compressed = base64.b64decode(line, validate=True)
             record: Any = msgspec.json.decode(self._decompress(compressed), type=record_type)
-        except (ValueError, zlib.error, msgspec.DecodeError, RecursionError):
+        except ValueError, zlib.error, msgspec.DecodeError, RecursionError:
             raise InvalidRecordingError(DAMAGED_MESSAGE) from None
         return record, recording_file.encode_line(compressed)
 

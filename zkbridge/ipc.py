@@ -25,14 +25,12 @@ import struct
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Iterator
 from pathlib import Path
-from typing import IO, Any, TypeVar
+from typing import IO, Any
 
 import msgspec
 from msgspec.msgpack import Decoder
 
 from zkbridge.sockets import raise_open_file_limit
-
-MessageT = TypeVar("MessageT")
 
 DEFAULT_MAX_MESSAGE_BYTES = 1 << 20
 
@@ -55,7 +53,7 @@ async def send(writer: asyncio.StreamWriter, message: object) -> None:
     await writer.drain()
 
 
-async def receive(
+async def receive[MessageT](
     reader: asyncio.StreamReader, decoder: Decoder[MessageT], max_bytes: int | None = DEFAULT_MAX_MESSAGE_BYTES
 ) -> MessageT:
     """Read the next message.
@@ -81,7 +79,7 @@ def send_blocking(stream: IO[bytes], message: object) -> None:
     stream.flush()
 
 
-def iter_messages(stream: IO[bytes], decoder: Decoder[MessageT]) -> Iterator[MessageT]:
+def iter_messages[MessageT](stream: IO[bytes], decoder: Decoder[MessageT]) -> Iterator[MessageT]:
     """Yield messages from a blocking stream until it ends. If the last message is truncated, discard it.
 
     There is no size limit, because child processes use this function to read from their parent, which they trust.

@@ -117,7 +117,7 @@ def _is_local(user: SignedInUser, token_name: str) -> bool:
 def _is_in_connection_file(token: ApiToken) -> bool:
     try:
         _, secret = state_dir.read_connection(settings.STATE_DIR / state_dir.CONNECTION_FILE)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
     return _digest(secret) == token.digest
 

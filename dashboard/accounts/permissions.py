@@ -25,7 +25,6 @@ from copy import copy
 from dataclasses import dataclass, field, replace
 from functools import lru_cache, partial
 from types import SimpleNamespace
-from typing import TypeVar
 
 from asgiref.sync import sync_to_async
 from django.conf import settings
@@ -66,7 +65,6 @@ SYSTEM_PATH = "/zookeeper"
 
 AnyUser = User | AnonymousUser
 SignedInUser = User | Viewer
-UserT = TypeVar("UserT", bound=AnyUser)
 ADMINS = "admins"
 OPERATORS = "operators"
 
@@ -143,7 +141,7 @@ class ClusterPermissions:
     def allows(self, name: str, path: str) -> bool:
         return name in self.cluster_wide or prefixes.is_covered(self.path_prefixes.get(name, ()), path)
 
-    def limited_to(self, names: Iterable[str]) -> "ClusterPermissions":
+    def limited_to(self, names: Iterable[str]) -> ClusterPermissions:
         allowed = frozenset(names)
         path_prefixes = {name: paths for name, paths in self.path_prefixes.items() if name in allowed}
         return replace(self, cluster_wide=self.cluster_wide & allowed, path_prefixes=path_prefixes)
@@ -217,7 +215,7 @@ async def get_permissions(user: AnyUser) -> ClusterPermissions:
     return _resolve_for_current_cluster(user, await sync_to_async(_get_grants)(latest_user))
 
 
-def _resolve_for_current_cluster(user: AnyUser, grant_set: "GrantSet") -> ClusterPermissions:
+def _resolve_for_current_cluster(user: AnyUser, grant_set: GrantSet) -> ClusterPermissions:
     context = _get_context(user)
     permissions = grant_set.for_cluster(context.cluster)
     if not context.cluster.allow_changes:
@@ -459,14 +457,16 @@ def missing_scope_error(user: AnyUser, name: str) -> ErrorInfo | None:
     return make_error("not-permitted", message, "Create a token with this scope. Its user also needs the permission.")
 
 
-def bind_cluster(user: UserT, cluster: Cluster, scopes: Iterable[str] | None = None, token_label: str = "") -> UserT:
+def bind_cluster[UserT: AnyUser](
+    user: UserT, cluster: Cluster, scopes: Iterable[str] | None = None, token_label: str = ""
+) -> UserT:
     """Attach the current cluster to ``user``. If the request used an API token, also attach its scopes and label."""
     allowed = None if scopes is None else frozenset(scopes)
     user.zooscope_access = _AccessContext(cluster, allowed, token_label)  # type: ignore[union-attr]
     return user
 
 
-def copy_for_cluster(user: UserT, cluster: Cluster) -> UserT:
+def copy_for_cluster[UserT: AnyUser](user: UserT, cluster: Cluster) -> UserT:
     """Return a copy of ``user`` that has the same credentials but is bound to another cluster."""
     context = _get_context(user)
     other = bind_cluster(copy(user), cluster, context.scopes, context.token_label)
@@ -559,7 +559,7 @@ class GrantSet:
             for grant_name, grant_prefix, grant_cluster in self.grants
         )
 
-    def limited_to(self, names: Iterable[str]) -> "GrantSet":
+    def limited_to(self, names: Iterable[str]) -> GrantSet:
         allowed = frozenset(names)
         return replace(self, grants=tuple(grant for grant in self.grants if grant[0] in allowed))
 

@@ -10,7 +10,7 @@ import contextlib
 import json
 import logging
 from collections.abc import AsyncIterator, Callable, Iterator
-from typing import Any, TypeVar
+from typing import Any
 from uuid import UUID
 
 import msgspec
@@ -30,22 +30,21 @@ from dashboard.core.json_encoder import PortableJsonEncoder
 from dashboard.live.access import AuthorizedHub, find_hub
 from dashboard.live.bridge_connection import BRIDGE_UNRESPONSIVE, CallError, PartialBroadcastError
 from zkbridge.protocol.alerts import ReceiverTestResult, RuleTestResult
-from zkbridge.protocol.base import ErrorInfo, Message
-from zkbridge.protocol.calls import VIEW, Command, ParamsT, ResultT
+from zkbridge.protocol.base import ErrorInfo, Message, Request
+from zkbridge.protocol.calls import VIEW, Command
 
 # A duplicate request waits for the original to finish. It gives up after the command's timeout plus this margin.
 DUPLICATE_WAIT_MARGIN_SECONDS = 4.0
 
 SNAPSHOT_TIMEOUT_SECONDS = 5.0
 
-TopicValue = TypeVar("TopicValue", bound=Message)
 
 logger = logging.getLogger(__name__)
 
 _action_tasks: set[asyncio.Task[object]] = set()
 
 
-async def query_bridge(
+async def query_bridge[ParamsT: Request, ResultT: Message](
     request: ApiRequest, command: Command[ParamsT, ResultT], params: ParamsT, *, allows_partial: bool = False
 ) -> ResultT:
     """Check the permission of a read-only command, and run it without auditing. See `AuthorizedHub.call`.
@@ -61,7 +60,7 @@ async def query_bridge(
         raise RequestError(BRIDGE_UNRESPONSIVE if error.info.code == "unknown" else error.info) from None
 
 
-async def run_action(
+async def run_action[ParamsT: Request, ResultT: Message](
     request: ApiRequest, command: Command[ParamsT, ResultT], params: ParamsT, target: str = ""
 ) -> Done[ResultT]:
     """Check that the user has the command's permission on the whole cluster, and then call `execute_action`."""
@@ -69,7 +68,7 @@ async def run_action(
     return await execute_action(request, command, params, target)
 
 
-async def execute_action(
+async def execute_action[ParamsT: Request, ResultT: Message](
     request: ApiRequest,
     command: Command[ParamsT, ResultT],
     params: ParamsT,
@@ -183,7 +182,7 @@ def _request_fingerprint(entry: AuditEntry) -> tuple[object, ...]:
     return entry.action, entry.cluster, entry.target, json.loads(json.dumps(entry.parameters, cls=PortableJsonEncoder))
 
 
-async def _execute_and_record(
+async def _execute_and_record[ParamsT: Request, ResultT: Message](
     request: ApiRequest, command: Command[ParamsT, ResultT], params: ParamsT, entry: AuditEntry, is_result_secret: bool
 ) -> Done[ResultT] | ErrorInfo:
     outcome: Done[ResultT] | ErrorInfo = _RESULT_LOST  # This is recorded after an unexpected error or a cancellation.
@@ -221,7 +220,9 @@ async def record_failure(entry: AuditEntry, error: ErrorInfo) -> None:
     await audit_log.close_entry(entry, result, {"problem": msgspec.structs.asdict(error)}, error.code)
 
 
-async def _replay_result(command: Command[ParamsT, ResultT], entry: AuditEntry) -> Done[ResultT]:
+async def _replay_result[ParamsT: Request, ResultT: Message](
+    command: Command[ParamsT, ResultT], entry: AuditEntry
+) -> Done[ResultT]:
     """Wait for the original request with this request ID to finish, and repeat its result or its error."""
     deadline = asyncio.get_running_loop().time() + command.timeout_seconds + DUPLICATE_WAIT_MARGIN_SECONDS
     while entry.result == Result.PENDING:
@@ -261,7 +262,7 @@ def _get_request_id(request: ApiRequest) -> UUID | None:
         raise RequestError(errors.make_error("bad-request", "X-Request-Id is not a UUID.")) from None
 
 
-async def read_topic(request: ApiRequest, topic: str, value_type: type[TopicValue]) -> TopicValue:
+async def read_topic[TopicValue: Message](request: ApiRequest, topic: str, value_type: type[TopicValue]) -> TopicValue:
     """Return the current value of a topic, or raise `RequestError`. The caller must check `TOPIC_PERMISSIONS`."""
     snapshots = await get_hub(request).get_snapshots([topic], SNAPSHOT_TIMEOUT_SECONDS)
     if topic not in snapshots:

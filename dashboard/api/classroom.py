@@ -13,7 +13,7 @@ from dashboard.core import errors
 from dashboard.core.errors import RequestError
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import Message, Request
-from zkbridge.protocol.calls import Command, ParamsT
+from zkbridge.protocol.calls import Command
 from zkbridge.protocol.classroom import (
     AnswerQuestion,
     AskQuestion,
@@ -57,7 +57,7 @@ async def vote(request: ApiRequest, body: AnswerQuestion) -> ParticipantIdentity
     return await _call_as_participant(request, calls.PARTICIPANT_ANSWER, body)
 
 
-async def _call_as_participant(
+async def _call_as_participant[ParamsT: Request](
     request: ApiRequest, command: Command[ParamsT, ParticipantIdentity], params: ParamsT
 ) -> ParticipantIdentity:
     if permissions.uses_api_token(request.auth):

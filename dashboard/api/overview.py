@@ -58,7 +58,7 @@ async def list_clusters(request: ApiRequest) -> ClusterList:
     names = await permissions.get_visible_clusters(request.auth, settings.CLUSTERS)
     visible = [cluster for cluster in settings.CLUSTERS if cluster.name in names]
     topics = await asyncio.gather(*(_read_topics(request, cluster, STATUS_TOPICS) for cluster in visible))
-    return ClusterList(list(map(_build_status, visible, topics)))
+    return ClusterList(list(map(_build_status, visible, topics, strict=True)))
 
 
 @router.get("/clusters/titles", summary="List the titles of all clusters by name")

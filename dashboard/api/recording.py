@@ -8,7 +8,7 @@ import io
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 from datetime import UTC, datetime
-from typing import Annotated, Any, TypeVar
+from typing import Annotated, Any
 from weakref import WeakKeyDictionary
 
 import msgspec
@@ -51,7 +51,6 @@ SEGMENT_CACHE_SECONDS = 3.0
 
 OVERVIEW_CACHE_SECONDS = 1.0
 
-T = TypeVar("T")
 
 _decode_change = msgspec.json.Decoder(PastChange).decode
 
@@ -108,7 +107,7 @@ class RecordingCache:
 
         return await self._fetch_once(f"{query}", find, read)
 
-    async def _fetch_once(self, key: str, find: Callable[[], T | None], read: Callable[[], Awaitable[T]]) -> T:
+    async def _fetch_once[T](self, key: str, find: Callable[[], T | None], read: Callable[[], Awaitable[T]]) -> T:
         """Return the cached value, or fetch it. If an identical request is in flight, wait for that request first."""
         if key in self._in_flight:
             await self._in_flight[key].wait()

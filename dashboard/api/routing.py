@@ -22,10 +22,8 @@ from http import HTTPStatus
 from typing import (
     Annotated,
     Any,
-    Generic,
     NotRequired,
     TypedDict,
-    TypeVar,
     Unpack,
     get_args,
     get_origin,
@@ -44,12 +42,11 @@ from dashboard.api.auth import SAFE_METHODS, require_named_cluster
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
 from dashboard.core.field_docstrings import read_field_docstrings, split_class_docstring
-from zkbridge.protocol.base import INTERNAL, Request
-from zkbridge.protocol.calls import COMMANDS, ResultT
+from zkbridge.protocol.base import INTERNAL, Message, Request
+from zkbridge.protocol.calls import COMMANDS
 
 JsonSchema = dict[str, Any]
 View = Callable[..., Awaitable[object]]
-ViewT = TypeVar("ViewT", bound=View)
 
 # The parameters of commands that have another name in URLs.
 QUERY_NAMES = {"since": "from", "until": "to", "text": "q"}
@@ -77,7 +74,7 @@ _DONE = {
 
 
 @dataclass(frozen=True)
-class Done(Generic[ResultT]):
+class Done[ResultT: Message]:
     """The response to an action: the fields of ``result``, and ``"result": "ok"``.
 
     ``partial_failure`` says which bridge did not get an action that is meant for all of them.
@@ -117,19 +114,19 @@ class Router:
         self.prefix = prefix
         self.endpoints: list[Endpoint] = []
 
-    def get(self, path: str, **options: Unpack[RouteOptions]) -> Callable[[ViewT], ViewT]:
+    def get[ViewT: View](self, path: str, **options: Unpack[RouteOptions]) -> Callable[[ViewT], ViewT]:
         return self._route("GET", path, options)
 
-    def post(self, path: str, **options: Unpack[RouteOptions]) -> Callable[[ViewT], ViewT]:
+    def post[ViewT: View](self, path: str, **options: Unpack[RouteOptions]) -> Callable[[ViewT], ViewT]:
         return self._route("POST", path, options)
 
-    def put(self, path: str, **options: Unpack[RouteOptions]) -> Callable[[ViewT], ViewT]:
+    def put[ViewT: View](self, path: str, **options: Unpack[RouteOptions]) -> Callable[[ViewT], ViewT]:
         return self._route("PUT", path, options)
 
-    def delete(self, path: str, **options: Unpack[RouteOptions]) -> Callable[[ViewT], ViewT]:
+    def delete[ViewT: View](self, path: str, **options: Unpack[RouteOptions]) -> Callable[[ViewT], ViewT]:
         return self._route("DELETE", path, options)
 
-    def _route(self, method: str, path: str, options: RouteOptions) -> Callable[[ViewT], ViewT]:
+    def _route[ViewT: View](self, method: str, path: str, options: RouteOptions) -> Callable[[ViewT], ViewT]:
         def register(view: ViewT) -> ViewT:
             endpoint = Endpoint(method, f"/api{self.prefix}{path}", view, options)
             self.endpoints.append(endpoint)
@@ -215,7 +212,7 @@ class Endpoint:
                 raise _bad_request("This endpoint does not accept a body.")
         except msgspec.ValidationError as error:
             raise _explain_invalid_request(error) from None
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             raise _bad_request("The body is not JSON, contains invalid Unicode, or is nested too deeply.") from None
         arguments = {name: values[name] for name in self._argument_names}
         for name, struct in self._structs.items():

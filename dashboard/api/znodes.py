@@ -6,7 +6,7 @@ The znode's path is a percent-encoded query parameter, because it contains slash
 import base64
 import contextlib
 import hashlib
-from typing import Annotated, Any, NamedTuple, TypeVar
+from typing import Annotated, Any, NamedTuple
 
 import msgspec
 from django.http import HttpResponse
@@ -56,8 +56,6 @@ MAX_CREATED_PARENTS = 64
 NO_ZNODE = errors.make_error("no-znode", "There is no znode at this path.", "It may have been deleted.")
 
 DryRun = Annotated[bool, Meta(description="Only check for a reason to refuse the write that Zooscope can know.")]
-
-WriteT = TypeVar("WriteT", bound=CreateZnode | SetData | DeleteZnode | SetAcl)
 
 
 class AclEntryRequest(Request, frozen=True):
@@ -218,7 +216,7 @@ async def _record_acl(request: ApiRequest, path: str) -> str:
     return "" if recorded.is_complete and not recorded.pending else ACLS_NOT_RECORDED_NOTE
 
 
-async def _write(
+async def _write[WriteT: CreateZnode | SetData | DeleteZnode | SetAcl](
     request: ApiRequest, command: Command[WriteT, WriteResult], params: WriteT, dry_run: bool
 ) -> Done[WriteResult]:
     """Write to one znode, keeping its data and password digests out of the audit log."""

@@ -60,7 +60,7 @@ class Actor:
     token_label: str = ""
 
     @classmethod
-    def from_request(cls, request: HttpRequest, username: str) -> "Actor":
+    def from_request(cls, request: HttpRequest, username: str) -> Actor:
         """Return the actor of a request from a browser session."""
         return cls(username, request.META.get("REMOTE_ADDR") or "")
 

@@ -207,7 +207,7 @@ def _parse_time(name: str, text: str, date_offset: timedelta) -> datetime:
         if day is not None:
             return datetime(day.year, day.month, day.day, tzinfo=UTC) + date_offset
         timestamp = _to_utc(parse_datetime(text))
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         timestamp = None
     if timestamp is None:
         raise InvalidFilterError(

@@ -177,7 +177,7 @@ class Api:
     def _parse_error(self, response: urllib3.BaseHTTPResponse) -> ApiError:
         try:
             problem = msgspec.json.decode(response.data)["problem"]
-        except (ValueError, KeyError, TypeError):
+        except ValueError, KeyError, TypeError:
             return self._unexpected(response)
         hint = problem.get("hint", "")
         if problem["code"] == "not-authenticated" and self._connection.is_local:

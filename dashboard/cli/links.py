@@ -109,7 +109,7 @@ def _renew_connection_file(origin: str) -> None:
 
     try:
         url, secret = state_dir.read_connection(settings.STATE_DIR / state_dir.CONNECTION_FILE)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         url, secret = "", ""
     if origin or (url and api_tokens.authenticate(secret) is None):
         url = origin + settings.PREFIX if origin else url

@@ -65,7 +65,7 @@ def resolve_link(root: Path, link: str) -> str | None:
     """Return the target of a link relative to ``root``, or None if it is outside, missing or a dot file."""
     try:
         target = Path(os.path.realpath(root / link, strict=True)).relative_to(root.resolve()).as_posix()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
     return None if target != "." and zip_format.is_ignored(target) else target
 

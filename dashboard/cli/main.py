@@ -174,7 +174,7 @@ def run(command: click.Command, arguments: list[str]) -> int:
         return int(exit_status)
     except click.exceptions.Exit as request:
         return request.exit_code
-    except (KeyboardInterrupt, click.Abort):
+    except KeyboardInterrupt, click.Abort:
         return EXIT_INTERRUPTED
     except click.UsageError as error:
         error.show()

@@ -6,7 +6,6 @@ import base64
 import codecs
 import difflib
 import json
-import os
 import re
 import sys
 import unicodedata
@@ -123,7 +122,7 @@ def localize_times(message: str) -> str:
     def convert(match: re.Match[str]) -> str:
         try:
             return format_zoned_time(datetime.fromisoformat(match[0]).timestamp() * 1000, "seconds")
-        except (ValueError, OverflowError):  # The match is not a valid time, so it must be part of a znode's name.
+        except ValueError, OverflowError:  # The match is not a valid time, so it must be part of a znode's name.
             return match[0]
 
     return re.sub(r"(?<= )\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ", convert, message)
@@ -197,7 +196,7 @@ def diff_decoded(old: bytes, new: bytes, sides: Sequence[Json], decoder: str) ->
     # A warning belongs to this diff, and can be the same for both sides.
     warnings = [] if decoder == "text" else [f"({side['warning']})" for side in sides if side["warning"]]
     diff = "\n".join(filter(None, [*dict.fromkeys(warnings), format_diff(old_text, new_text)]))
-    start = len(os.path.commonprefix([old, new])) // BYTES_PER_LINE * BYTES_PER_LINE
+    start = count_common_prefix(old, new) // BYTES_PER_LINE * BYTES_PER_LINE
     byte_lines = [f"-{_format_bytes_from(old, start)}", f"+{_format_bytes_from(new, start)}"]
     if _normalize_appearance(old_text) == _normalize_appearance(new_text):
         finding = "The values look the same, but their bytes differ"
@@ -209,6 +208,11 @@ def diff_decoded(old: bytes, new: bytes, sides: Sequence[Json], decoder: str) ->
         return diff
     summary = f"({finding}: {_describe_value(old, sides[0])}, then {_describe_value(new, sides[1])}.)"
     return "\n".join([diff, summary, *byte_lines]).lstrip()
+
+
+def count_common_prefix[Text: (str, bytes)](old: Text, new: Text) -> int:
+    differences = (index for index, (left, right) in enumerate(zip(old, new, strict=False)) if left != right)
+    return next(differences, min(len(old), len(new)))
 
 
 def _list_encodings(data: bytes, decoded: Json) -> list[str]:

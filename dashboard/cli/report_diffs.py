@@ -4,7 +4,6 @@ import base64
 import contextlib
 import gzip
 import hashlib
-import os
 import zlib
 from collections.abc import Collection, Iterable, Iterator
 from itertools import groupby
@@ -14,7 +13,7 @@ import msgspec
 
 from dashboard.cli.api import Api, ApiError, Json
 from dashboard.cli.options import get_flags
-from dashboard.cli.output import diff_values, format_acl, is_json, write
+from dashboard.cli.output import count_common_prefix, diff_values, format_acl, is_json, write
 from dashboard.core.job_kinds import DIFF_KINDS, TRANSFER_KINDS
 from zkbridge.model.text import format_count
 
@@ -143,7 +142,7 @@ class ReportDiffs:
         from dashboard.jobs.zip_format import ZipReader, starts_like_zip
 
         file.seek(0)
-        if hashlib.file_digest(file, "sha256").hexdigest() != self._job["parameters"]["sha256"]:  # type: ignore[arg-type]
+        if hashlib.file_digest(file, "sha256").hexdigest() != self._job["parameters"]["sha256"]:  # type: ignore[call-overload]
             return {}
         if starts_like_zip(file):
             reader = ZipReader(file, self._job["parameters"].get("directory", ""))
@@ -183,8 +182,8 @@ def _shorten(lines: list[str]) -> list[str]:
         removed_count = sum(line.startswith("-") for line in block) if is_changed else 0
         starts = [0] * len(block)
         for old, new in zip(range(removed_count), range(removed_count, len(block)), strict=False):
-            starts[old] = starts[new] = len(os.path.commonprefix([block[old][1:], block[new][1:]]))
-        shown += map(_shorten_line, block, starts)
+            starts[old] = starts[new] = count_common_prefix(block[old][1:], block[new][1:])
+        shown += map(_shorten_line, block, starts, strict=True)
     del shown[MAX_LINES:]
     return shown if shown == lines else [*shown, "(This diff is cut short. For all of it, add --diff.)"]
 

@@ -79,7 +79,7 @@ def add(start: When | None, end: When | None, duration: int | None, **fields: st
         raise click.UsageError(f"--{empty[0]} must not be empty.")
     try:
         period_seconds = resolve_period(start, end, datetime.now(UTC).timestamp())
-    except (ValueError, OverflowError):  # For example, 22:00 after the last day of the year 9999.
+    except ValueError, OverflowError:  # For example, 22:00 after the last day of the year 9999.
         raise click.UsageError("--start or --end is too far from now.") from None
     start_ms, end_ms = (None if seconds is None else round(seconds * 1000) for seconds in period_seconds)
     body = {**fields, "starts_at": start_ms, "expires_at": end_ms, "duration_seconds": duration}

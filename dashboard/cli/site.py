@@ -43,9 +43,7 @@ def require_front_end() -> None:
     """Stop if a clone's front end is unbuilt, because signing in would use up the link, and end on a blank page."""
     if not (STATIC_DIR / LAST_BUILT_FILE).exists():
         command = shlex.join(["npm", "--prefix", str(STATIC_DIR.parent), "run", "setup"])
-        raise click.ClickException(
-            f"The front end has not been built. With Node.js 26 or newer, run: {command}"
-        )
+        raise click.ClickException(f"The front end has not been built. With Node.js 26 or newer, run: {command}")
 
 
 def run_site(

@@ -109,7 +109,7 @@ def upgrade_files(directory: Path | None, report: Callable[[str], None]) -> None
             lock.open()
             if DATABASE_FORMAT.check(directory) == DATABASE_FORMAT.version:
                 return
-    except (StorageError, sqlite3.Error):
+    except StorageError, sqlite3.Error:
         return
     wait_for_history_process(directory)
     # DuckDB gets a process of its own, because it kills one on a processor without AVX2.

@@ -11,7 +11,7 @@ This module avoids two drawbacks of that behavior:
 
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
-from typing import Any, TypeVar
+from typing import Any
 
 from asgiref.sync import ThreadSensitiveContext
 from asgiref.typing import ASGI3Application, ASGIReceiveCallable, ASGISendCallable, Scope
@@ -20,8 +20,6 @@ from django.db.backends.signals import connection_created
 from django.dispatch import receiver
 
 MAX_IDLE_THREADS = 32
-
-T = TypeVar("T")
 
 
 @receiver(connection_created)
@@ -47,7 +45,7 @@ class DatabaseThread(ThreadPoolExecutor):
     def __init__(self) -> None:
         super().__init__(max_workers=1, thread_name_prefix="database")
 
-    def submit(self, function: Callable[..., T], /, *args: Any, **kwargs: Any) -> Future[T]:
+    def submit[T](self, function: Callable[..., T], /, *args: Any, **kwargs: Any) -> Future[T]:
         def call() -> T:
             try:
                 return function(*args, **kwargs)

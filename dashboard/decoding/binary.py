@@ -153,7 +153,7 @@ class MessagePack:
                 ),
                 list_hook=lambda members: [_convert_timestamp(member) for member in members],
             )
-        except (ValueError, TypeError, OverflowError, RecursionError, msgpack.UnpackException):
+        except ValueError, TypeError, OverflowError, RecursionError, msgpack.UnpackException:
             raise DecodeError("Not a single MessagePack value.") from None
         text, truncated = format_value(_convert_timestamp(value), limit)
         return Text(text, "json", truncated=truncated)
@@ -202,7 +202,7 @@ class Cbor:
         )
         try:
             value = reader.decode()
-        except (cbor2.CBORDecodeError, ValueError, TypeError, OverflowError, RecursionError):
+        except cbor2.CBORDecodeError, ValueError, TypeError, OverflowError, RecursionError:
             raise DecodeError("Invalid CBOR, excessive nesting, or a duplicate key.") from None
         if stream.tell() < len(data):
             raise DecodeError("Trailing bytes after the CBOR value.")

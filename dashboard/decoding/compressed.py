@@ -161,7 +161,7 @@ class Snappy:
             offset += 4 + size
         try:
             output = bytes(cramjam.snappy.decompress(data[:offset], output_len=total)) if total else b""
-        except (cramjam.DecompressionError, ValueError, OverflowError):
+        except cramjam.DecompressionError, ValueError, OverflowError:
             raise DecodeError("The framed snappy data is corrupt.") from None
         return _truncated_result(output) if offset < len(data) else Bytes(output)
 
@@ -191,7 +191,7 @@ def _decompress_block(data: bytes, limit: int) -> bytes:
         raise DecodeError(f"The decompressed size would be {length:,} bytes. The limit is {limit:,}.")
     try:
         return bytes(cramjam.snappy.decompress_raw(data))
-    except (cramjam.DecompressionError, ValueError, OverflowError):
+    except cramjam.DecompressionError, ValueError, OverflowError:
         raise DecodeError("Invalid or corrupt snappy data.") from None
 
 

@@ -145,7 +145,7 @@ class Yaml:
             mark = error.problem_mark
             location = f", line {mark.line + 1}, column {mark.column + 1}" if mark else ""
             raise DecodeError(f"Invalid YAML: {error.problem or 'it cannot be read'}{location}.") from None
-        except (yaml.YAMLError, RecursionError, ValueError):
+        except yaml.YAMLError, RecursionError, ValueError:
             raise DecodeError("Invalid YAML.") from None
         if not has_collection:
             raise DecodeError("The text has no YAML mapping or sequence.")

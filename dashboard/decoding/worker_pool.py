@@ -6,7 +6,6 @@ import asyncio
 import contextlib
 import sys
 from asyncio.subprocess import DEVNULL, PIPE, Process
-from typing import TypeVar
 
 import msgspec
 
@@ -22,8 +21,6 @@ START_TIMEOUT_SECONDS = 15.0
 IDLE_TIMEOUT_SECONDS = 60.0
 
 _INHERITED_VARIABLES = ("PATH", "LANG", "LC_ALL", "TZ", "TMPDIR", "HOME", "LD_LIBRARY_PATH", "DYLD_LIBRARY_PATH")
-
-ResponseT = TypeVar("ResponseT", messages.DecodeResult, messages.DecoderList)
 
 
 class WorkerError(Exception):
@@ -43,7 +40,9 @@ class WorkerPool:
         self._queue = WorkQueue(MAX_WORKERS, MAX_QUEUED_REQUESTS)
         self._idle: dict[Process, asyncio.TimerHandle] = {}
 
-    async def submit(self, request: messages.Request, response_type: type[ResponseT], username: str) -> ResponseT:
+    async def submit[ResponseT: (messages.DecodeResult, messages.DecoderList)](
+        self, request: messages.Request, response_type: type[ResponseT], username: str
+    ) -> ResponseT:
         """Send a request to the next free worker and return the response.
 
         Raise `WorkerError` if the worker times out or crashes.
@@ -67,7 +66,9 @@ class WorkerPool:
             await _kill(process)
         self._idle = {}
 
-    async def _exchange(self, process: Process, request: messages.Request, response_type: type[ResponseT]) -> ResponseT:
+    async def _exchange[ResponseT: (messages.DecodeResult, messages.DecoderList)](
+        self, process: Process, request: messages.Request, response_type: type[ResponseT]
+    ) -> ResponseT:
         plugin = ""
         try:
             async with asyncio.timeout(self._timeout_seconds):
@@ -81,7 +82,7 @@ class WorkerPool:
                         plugin = response.name
         except TimeoutError:
             raise WorkerError(plugin, crashed=False) from None
-        except (OSError, msgspec.DecodeError):
+        except OSError, msgspec.DecodeError:
             raise WorkerError(plugin, crashed=True) from None
 
     async def _acquire_worker(self) -> Process:
@@ -104,7 +105,7 @@ class WorkerPool:
             async with asyncio.timeout(START_TIMEOUT_SECONDS):
                 response = await _read_response(process)
             assert isinstance(response, messages.Ready)
-        except (TimeoutError, ConnectionError):
+        except TimeoutError, ConnectionError:
             await _kill(process)
             raise WorkerError("", crashed=True) from None
         except BaseException:

@@ -72,7 +72,7 @@ def _read_document(data: bytes) -> tuple[str, bool]:
     except expat.ExpatError as error:
         reason = expat.ErrorString(error.code)
         raise DecodeError(f"Invalid XML: {reason}, line {error.lineno}, column {error.offset + 1}.") from None
-    except (LookupError, ValueError):
+    except LookupError, ValueError:
         raise DecodeError("Invalid XML: unknown encoding.") from None
     text = re.sub(r"\r\n?", "\n", "".join(parts))  # As every parser does (XML 1.0, section 2.11).
     return text, "<!DOCTYPE" in parts

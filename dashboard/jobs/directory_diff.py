@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from typing import override
+
 from msgspec.structs import replace
-from typing_extensions import override
 
 from dashboard.jobs.compare import SubtreeDiff
 from dashboard.jobs.context import JobContext, NamedZnodes, is_system_path

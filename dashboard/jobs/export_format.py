@@ -6,7 +6,7 @@ import re
 from codecs import BOM_UTF8
 from collections.abc import Iterable, Iterator, Sequence
 from hashlib import sha256
-from typing import Annotated, Literal, TypeVar
+from typing import Annotated, Literal
 
 import msgspec
 
@@ -29,7 +29,6 @@ MAX_MTIME_MS = 10**14
 
 NO_ACL = msgspec.Raw(b"null")
 
-T = TypeVar("T")
 
 _CONTROL_CHARACTERS = re.compile(rb"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]")
 # Inside a JSON string, a quotation mark follows a backslash, so this matches only a key.
@@ -380,10 +379,10 @@ def decode_text(data: bytes) -> str | None:
         return None
 
 
-def _decode_line(text: bytes | msgspec.Raw, decoder: msgspec.json.Decoder[T], line_number: int) -> T:
+def _decode_line[T](text: bytes | msgspec.Raw, decoder: msgspec.json.Decoder[T], line_number: int) -> T:
     try:
         return decoder.decode(text)
     except msgspec.ValidationError as error:
         raise InvalidExportError(line_number, f"{error}.") from None
-    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+    except msgspec.DecodeError, UnicodeDecodeError, RecursionError:
         raise InvalidExportError(line_number, "invalid JSON.") from None

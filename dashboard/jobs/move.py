@@ -9,8 +9,7 @@ ancestors.
 from __future__ import annotations
 
 from collections.abc import Sequence
-
-from typing_extensions import override
+from typing import override
 
 from dashboard.jobs import transfer_wording as wording
 from dashboard.jobs.applier import (

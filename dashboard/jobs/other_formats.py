@@ -159,7 +159,7 @@ def _read_as_json(value: str) -> str | None:
     text = _JSON_STRING_OR_LINE_BREAK.sub(lambda match: match[1] or "\n", value)
     try:
         msgspec.json.decode(text, type=msgspec.Raw)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     return text
 

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from functools import cached_property
-from typing import Literal, NamedTuple
+from typing import Literal, NamedTuple, override
 
 from msgspec.structs import replace
-from typing_extensions import override
 
 from dashboard.jobs.candidates import Candidate, SkipReason
 from dashboard.jobs.context import (

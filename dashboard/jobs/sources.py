@@ -263,5 +263,5 @@ class FileSource:
                     raise UnusableExportError(f"The decompressed file exceeds {limit}.")
                 yield line
                 line_number += 1
-        except (EOFError, gzip.BadGzipFile, zlib.error):
+        except EOFError, gzip.BadGzipFile, zlib.error:
             raise InvalidExportError(line_number, "the gzip file is truncated or corrupt at this line.") from None

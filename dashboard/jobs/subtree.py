@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Sequence
-from typing import Literal, Protocol, TypeVar
+from typing import Literal, Protocol
 
 import msgspec
 
@@ -197,12 +197,7 @@ class HasPath(Protocol):
     def path(self) -> str: ...
 
 
-T = TypeVar("T")
-Left = TypeVar("Left", bound=HasPath)
-Right = TypeVar("Right", bound=HasPath)
-
-
-async def merge_by_path(
+async def merge_by_path[Left: HasPath, Right: HasPath](
     left: AsyncIterator[Left], right: AsyncIterator[Right], *, leaves_first: bool = False
 ) -> AsyncIterator[tuple[Left | None, Right | None]]:
     """Pair the items of two sorted streams by path. If only one stream has a path, the other item is None."""
@@ -223,7 +218,7 @@ async def merge_by_path(
             right_item = await anext(right, None)
 
 
-async def with_next(items: AsyncIterator[T]) -> AsyncIterator[tuple[T, T | None]]:
+async def with_next[T](items: AsyncIterator[T]) -> AsyncIterator[tuple[T, T | None]]:
     """Yield each item paired with the next one. The last item is paired with None."""
     current = await anext(items, None)
     while current is not None:

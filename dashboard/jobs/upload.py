@@ -5,10 +5,9 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Iterable, Iterator
 from functools import partial
-from typing import BinaryIO
+from typing import BinaryIO, override
 
 from msgspec.structs import replace
-from typing_extensions import override
 
 from dashboard.jobs.candidates import Candidate, SkipReason
 from dashboard.jobs.context import (

@@ -19,7 +19,8 @@ from dashboard.live import value_access
 from dashboard.live.bridge_connection import CallError
 from dashboard.live.hub import Hub
 from zkbridge.common.clusters import Cluster
-from zkbridge.protocol.calls import HISTORY_RESTRICTED, Command, ParamsT, ResultT
+from zkbridge.protocol.base import Message, Request
+from zkbridge.protocol.calls import HISTORY_RESTRICTED, Command
 from zkbridge.protocol.frames import Binding
 from zkbridge.protocol.history import PastValues
 from zkbridge.protocol.patch import Json
@@ -83,7 +84,7 @@ class AuthorizedHub:
         self._should_recheck = recheck
         self._internal_paths = internal_paths
 
-    async def call(
+    async def call[ParamsT: Request, ResultT: Message](
         self,
         command: Command[ParamsT, ResultT],
         params: ParamsT,
@@ -115,7 +116,7 @@ class AuthorizedHub:
             message = "These values are not shown, because the access could not be written to the audit log."
             raise CallError(make_error("database-unavailable", message, explain_exception(error).message)) from error
 
-    async def _call(
+    async def _call[ParamsT: Request, ResultT: Message](
         self,
         command: Command[ParamsT, ResultT],
         params: ParamsT,

@@ -20,8 +20,8 @@ from dashboard.core.errors import RequestError
 from zkbridge.common.backoff import Backoff, add_jitter
 from zkbridge.common.clusters import Bridges, Cluster
 from zkbridge.protocol import prefixes
-from zkbridge.protocol.base import ErrorInfo, Ms, Request
-from zkbridge.protocol.calls import CANCELABLE_METHODS, Command, ParamsT, ResultT
+from zkbridge.protocol.base import ErrorInfo, Message, Ms, Request
+from zkbridge.protocol.calls import CANCELABLE_METHODS, Command
 from zkbridge.protocol.frames import (
     HEARTBEAT_TIMEOUT_SECONDS,
     MAX_BRIDGE_FRAME_BYTES,
@@ -183,7 +183,9 @@ class BridgeConnection:
             for link in self._links:  # Include the standby bridges, which need the number if they take over.
                 link.send(Presence(browser_count))
 
-    async def call(self, command: Command[ParamsT, ResultT], params: ParamsT, actor: str) -> ResultT:
+    async def call[ParamsT: Request, ResultT: Message](
+        self, command: Command[ParamsT, ResultT], params: ParamsT, actor: str
+    ) -> ResultT:
         """Send a call to the active bridge, or a broadcast to all, without retrying.
 
         Raises:
@@ -201,7 +203,7 @@ class BridgeConnection:
             return await self._broadcast(self._active_link, command, params, actor)
         return await self._active_link.call(command, params, actor)
 
-    async def _broadcast(
+    async def _broadcast[ParamsT: Request, ResultT: Message](
         self, active: _BridgeLink, command: Command[ParamsT, ResultT], params: ParamsT, actor: str
     ) -> ResultT:
         """The active bridge comes first, so that no other applies what it refuses."""
@@ -378,7 +380,9 @@ class _BridgeLink:
         if self._socket is not None:
             self._outgoing.put_nowait(_encoder.encode(frame))
 
-    async def call(self, command: Command[ParamsT, ResultT], params: ParamsT, actor: str) -> ResultT:
+    async def call[ParamsT: Request, ResultT: Message](
+        self, command: Command[ParamsT, ResultT], params: ParamsT, actor: str
+    ) -> ResultT:
         self._last_call_id += 1
         call_id = self._last_call_id
         frame = _encoder.encode(Call(call_id, command.name, msgspec.to_builtins(params), actor))

@@ -22,8 +22,8 @@ from dashboard.core.limits import CapacityError, Slots, WorkQueue
 from dashboard.live.bridge_connection import BridgeConnection, BridgeFrame, CallError
 from dashboard.live.browser_connection import BrowserConnection, CloseFrame, HubCounters
 from zkbridge.common.clusters import Cluster
-from zkbridge.protocol.base import ErrorInfo, Message, Ms
-from zkbridge.protocol.calls import PARTICIPANT_HEARTBEAT, TOPIC_PERMISSIONS, Command, ParamsT, ResultT
+from zkbridge.protocol.base import ErrorInfo, Message, Ms, Request
+from zkbridge.protocol.calls import PARTICIPANT_HEARTBEAT, TOPIC_PERMISSIONS, Command
 from zkbridge.protocol.classroom import ParticipantHeartbeat
 from zkbridge.protocol.frames import ClusterTitle, Delta, ErrorFrame, Heartbeat, Hello, Snapshot
 from zkbridge.protocol.patch import Json, apply_patch
@@ -190,7 +190,7 @@ class Hub:
             topic = self._cache.get(STATUS_TOPIC) or self._open_topic(STATUS_TOPIC)
             topic.unused_since = None
 
-    async def call(
+    async def call[ParamsT: Request, ResultT: Message](
         self,
         command: Command[ParamsT, ResultT],
         params: ParamsT,

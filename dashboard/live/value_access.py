@@ -5,7 +5,7 @@ Each function takes the subtrees in which the user may read. `dashboard.live.acc
 
 from __future__ import annotations
 
-from typing import Any, TypeVar
+from typing import Any
 
 from msgspec.structs import replace
 
@@ -26,10 +26,8 @@ from zkbridge.protocol.search import ReadSearch, SearchResults
 from zkbridge.protocol.topics import list_value_paths, parse_topic
 from zkbridge.protocol.tree_playback import ReadTree
 
-T = TypeVar("T")
 
-
-def limit_request(params: T, readable: tuple[str, ...]) -> T:
+def limit_request[T](params: T, readable: tuple[str, ...]) -> T:
     """Keep a search from looking at other values. Removing its hits would not do: their number confirms a guess."""
     return replace(params, data_paths=readable) if isinstance(params, ReadSearch) else params
 
@@ -57,7 +55,7 @@ def list_required_paths(params: object, *, allows_partial: bool) -> list[str]:
     return []
 
 
-def withhold(result: T, readable: tuple[str, ...]) -> T:
+def withhold[T](result: T, readable: tuple[str, ...]) -> T:
     """Remove the values that the user may not read from a result that has other uses too."""
     if readable == ("/",):
         return result

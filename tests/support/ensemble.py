@@ -206,7 +206,7 @@ class RunningEnsemble(ManagedService):
     def _is_paused(self, server: str) -> bool:
         try:
             return bool(psutil.Process(self.processes[server].pid).status() == psutil.STATUS_STOPPED)
-        except (KeyError, psutil.NoSuchProcess):
+        except KeyError, psutil.NoSuchProcess:
             return False
 
     def mode(self, server: str) -> str:

@@ -54,7 +54,7 @@ def is_kerberos_installed() -> bool:
     search_path = os.environ["PATH"] + ":/usr/sbin"
     try:
         import gssapi  # noqa: F401
-    except (ImportError, OSError):
+    except ImportError, OSError:
         return False
     return all(shutil.which(program, path=search_path) for program in ("krb5kdc", "kdb5_util", "kadmin.local", "kinit"))
 

@@ -6,14 +6,11 @@ import asyncio
 import time
 from collections.abc import Callable
 from datetime import UTC, datetime
-from typing import TypeVar
 
 from tests.support.timeouts import TIMEOUT_SECONDS
 
-T = TypeVar("T")
 
-
-def wait_for(
+def wait_for[T](
     description: str,
     condition: Callable[[], T],
     timeout: float = TIMEOUT_SECONDS,
@@ -42,7 +39,7 @@ def take_iso_time() -> str:
     return datetime.fromtimestamp(take_time_ms() / 1000, UTC).isoformat()
 
 
-async def wait_until(
+async def wait_until[T](
     description: str,
     condition: Callable[[], T],
     timeout_seconds: float = TIMEOUT_SECONDS,
@@ -59,7 +56,7 @@ async def wait_until(
     return result
 
 
-async def until(condition: Callable[[], T]) -> T:
+async def until[T](condition: Callable[[], T]) -> T:
     """Like `wait_until`, for a condition that explains itself in the traceback."""
     return await wait_until("the condition", condition, interval_seconds=0.001)
 

@@ -7,13 +7,14 @@ from typing import Any
 
 import msgspec
 
-from zkbridge.protocol.calls import Command, ParamsT, ResultT
+from zkbridge.protocol.base import Message, Request
+from zkbridge.protocol.calls import Command
 
 
 class ScriptedHub:
     """Pass each call to `respond` in its wire format, and validate both directions as the real processes do."""
 
-    async def call(
+    async def call[ParamsT: Request, ResultT: Message](
         self,
         command: Command[ParamsT, ResultT],
         params: ParamsT,

@@ -40,7 +40,7 @@ def parse_document(text: str, file: str) -> dict[str, Any]:
         document = json.loads(text) if is_json else tomllib.loads(text)
     except tomllib.TOMLDecodeError as error:
         raise ConfigError(f"{file} is not valid TOML: {error}.") from None
-    except (json.JSONDecodeError, RecursionError):
+    except json.JSONDecodeError, RecursionError:
         raise ConfigError(f"{file} is not valid {'JSON' if is_json else 'TOML'}.") from None
     if not isinstance(document, dict):
         raise ConfigError(f"{file} must contain a JSON object.")
@@ -64,7 +64,7 @@ def edit_toml(text: str, file: str, edit: Callable[[Table], None]) -> str:
         # With dotted keys or split tables, tomlkit can put a key into the wrong table.
         if _drop_empty_tables(tomllib.loads(edited)) == _drop_empty_tables(expected):
             return edited
-    except (tomlkit.exceptions.TOMLKitError, ValueError):
+    except tomlkit.exceptions.TOMLKitError, ValueError:
         pass
     raise ConfigError(f"{file} cannot be edited in its current layout. Give each cluster a [clusters.NAME] header.")
 

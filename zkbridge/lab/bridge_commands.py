@@ -8,7 +8,6 @@ from __future__ import annotations
 import logging
 from collections.abc import Awaitable, Callable
 from functools import partial
-from typing import TypeVar
 
 from zkbridge.lab import rpc
 from zkbridge.lab.client import LabClient, LabError
@@ -54,8 +53,6 @@ from zkbridge.runtime.topics import TopicSource
 # the probes take time to notice.
 ASSUME_DOWN_MS = 15_000.0
 
-
-TargetT = TypeVar("TargetT", bound=Target)
 
 _ENSEMBLE = parse_topic("ensemble")
 _LAB = parse_topic("lab")
@@ -118,7 +115,7 @@ class LabCommands:
         self._record_request("node.add", request.actor)
         return await self._lab.call(calls.NODE_ADD, request)
 
-    async def control_node(self, command: Command[TargetT, Message], request: TargetT) -> Message:
+    async def control_node[TargetT: Target](self, command: Command[TargetT, Message], request: TargetT) -> Message:
         self._check_node_action(request.id, command.name.removeprefix("node."))
         self._record_request(command.name, request.actor, request.id)
         return await self._lab.call(command, request)

@@ -22,8 +22,8 @@ from zkbridge.lab.process_log import ProcessLogReader, ProcessLogWriter
 from zkbridge.lab.records import ProcessRecord
 from zkbridge.model.connect_string import ConnectString, ConnectStringError, parse_connect_string
 from zkbridge.model.observations import Member
-from zkbridge.protocol.base import CommandError, ErrorInfo
-from zkbridge.protocol.calls import Command, ParamsT, ResultT
+from zkbridge.protocol.base import CommandError, ErrorInfo, Message, Request
+from zkbridge.protocol.calls import Command
 from zkbridge.protocol.classroom import Classroom
 from zkbridge.zookeeper.sasl import DigestMd5Exchange
 
@@ -59,7 +59,9 @@ class LabClient:
         self._peer_name = peer_name
         self._timeout_seconds = timeout_seconds
 
-    async def call(self, command: Command[ParamsT, ResultT], params: ParamsT) -> ResultT:
+    async def call[ParamsT: Request, ResultT: Message](
+        self, command: Command[ParamsT, ResultT], params: ParamsT
+    ) -> ResultT:
         """Run a command on a new connection, and return its result.
 
         Raises:
@@ -74,7 +76,7 @@ class LabClient:
                     raise LabError(error) from None
                 await ipc.send(writer, rpc.Request(command.name, msgspec.to_builtins(params)))
                 response = await ipc.receive(reader, rpc.response_decoder)
-        except (TimeoutError, OSError, msgspec.DecodeError):
+        except TimeoutError, OSError, msgspec.DecodeError:
             raise LabError(
                 ErrorInfo(
                     "unknown",

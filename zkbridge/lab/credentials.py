@@ -98,7 +98,7 @@ def prepare_tree(leader_address: str, user: SuperUser) -> bool:
         for path in (CHAIN.election, CHAIN.registry):
             client.retry(client.ensure_path, path, READ_ONLY_ACL)
         client.retry(client.ensure_path, OPEN_ELECTION)
-    except (KazooTimeoutError, RetryFailedError):
+    except KazooTimeoutError, RetryFailedError:
         return False
     finally:
         client.stop()

@@ -86,7 +86,7 @@ class Storage:
         """Apply a write, and return the HTTP status and a body that names the highest token and its owner."""
         try:
             request = msgspec.json.decode(body, type=WriteRequest)
-        except (msgspec.DecodeError, UnicodeDecodeError):
+        except msgspec.DecodeError, UnicodeDecodeError:
             return 400, {}
         exceeds_capacity = len(self.values) >= MAX_ELECTIONS and request.election not in self.values
         if not _TOKEN.fullmatch(request.token) or exceeds_capacity:

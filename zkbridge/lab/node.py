@@ -153,7 +153,7 @@ def announce_leader(address: str, candidate: str, secret: str = "") -> bool:
         signature = sign(secret, address.removeprefix("http://"), body)
         connection.request("PUT", "/leader", body, {SIGNATURE_HEADER: signature})
         return connection.getresponse().status == 204
-    except (OSError, http.client.HTTPException, OverflowError):
+    except OSError, http.client.HTTPException, OverflowError:
         return False
     finally:
         connection.close()
@@ -241,7 +241,7 @@ class StorageWriter:
             response = connection.getresponse()
             text = response.read(1_000)
             return str(msgspec.json.decode(text)["highest_token"]) if response.status == 409 else ""
-        except (OSError, http.client.HTTPException, msgspec.DecodeError, KeyError, TypeError):
+        except OSError, http.client.HTTPException, msgspec.DecodeError, KeyError, TypeError:
             return ""
         finally:
             connection.close()
@@ -553,7 +553,7 @@ class Node:
         """
         try:
             host, port = self.client._connection._socket.getpeername()[:2]  # noqa: SLF001 - no public equivalent
-        except (AttributeError, OSError):
+        except AttributeError, OSError:
             return ""
         return f"{HOST if host.startswith('127.') else host}:{port}"
 

@@ -16,7 +16,7 @@ import msgspec
 from zkbridge import ipc
 from zkbridge.protocol import base
 from zkbridge.protocol.base import CommandError, ErrorInfo, Message
-from zkbridge.protocol.calls import Command, ParamsT, ResultT
+from zkbridge.protocol.calls import Command
 from zkbridge.protocol.ensemble import PeerType
 from zkbridge.protocol.lab import Target
 
@@ -69,7 +69,9 @@ class Responder:
         self._process_name = process_name
         self._handlers: dict[str, Callable[[dict[str, Any]], Awaitable[Message]]] = {}
 
-    def register(self, command: Command[ParamsT, ResultT], handler: Callable[[ParamsT], Awaitable[ResultT]]) -> None:
+    def register[ParamsT: base.Request, ResultT: Message](
+        self, command: Command[ParamsT, ResultT], handler: Callable[[ParamsT], Awaitable[ResultT]]
+    ) -> None:
         self._handlers[command.name] = lambda params: handler(msgspec.convert(params, command.params))
 
     async def respond(self, writer: asyncio.StreamWriter, request: Request) -> None:

@@ -187,7 +187,7 @@ class ConnectionStore:
     def _read(self) -> str:
         try:
             return config_file.decode(self.file.read_bytes(), str(self.file))
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             return ""
         except OSError as error:
             raise ConfigError(f"{self.file} cannot be read: {error.strerror}.") from None

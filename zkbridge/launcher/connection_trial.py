@@ -81,7 +81,7 @@ async def try_connection(
         try:
             warning = await _check_access(session, has_credentials=cluster.has_credentials)
             return Trial([session.server], [*filter(None, [warning]), *await _check_paths(session, paths)])
-        except (TimeoutError, ZooKeeperError):
+        except TimeoutError, ZooKeeperError:
             hint = "Check the servers and the network, and try again."
             raise CommandError("no-answer", "The servers did not answer the test's requests.", hint) from None
 

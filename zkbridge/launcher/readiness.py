@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 import websockets
@@ -38,12 +38,13 @@ async def serves_http(host: str, port: int, path: str) -> bool:
 RECONNECT_DELAY_SECONDS = 0.1
 READ_TIMEOUT_SECONDS = 10.0
 
-TopicValue = TypeVar("TopicValue", bound=msgspec.Struct)
 
 _frame_decoder = msgspec.json.Decoder(Hello | Heartbeat | Snapshot | Delta | ErrorFrame | Result)
 
 
-async def read_topic(socket: str, topic: str, value_type: type[TopicValue]) -> TopicValue | None:
+async def read_topic[TopicValue: msgspec.Struct](
+    socket: str, topic: str, value_type: type[TopicValue]
+) -> TopicValue | None:
     """Return the current value of a topic, or None if no bridge responds on ``socket``."""
     with contextlib.suppress(OSError, TimeoutError, websockets.WebSocketException):
         async with asyncio.timeout(READ_TIMEOUT_SECONDS), unix_connect(socket, max_size=None) as connection:
@@ -81,7 +82,7 @@ async def follow_status(socket: str) -> AsyncIterator[Status]:
                     else:
                         continue
                     yield msgspec.convert(value, Status)
-        except (OSError, TimeoutError, websockets.WebSocketException):
+        except OSError, TimeoutError, websockets.WebSocketException:
             await asyncio.sleep(RECONNECT_DELAY_SECONDS)
 
 

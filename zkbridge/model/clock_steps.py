@@ -6,24 +6,19 @@ None and 0 mean "never", and stay as they are. See `zkbridge.runtime.clock`.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TypeVar
 
 import msgspec
 
 from zkbridge.protocol.base import Ms
 
-Key = TypeVar("Key")
-Time = TypeVar("Time", Ms, Ms | None)
-StructT = TypeVar("StructT", bound=msgspec.Struct)
 
-
-def shift(at: Time, step_ms: float) -> Time:
+def shift[Time: (Ms, Ms | None)](at: Time, step_ms: float) -> Time:
     return at + step_ms if at else at
 
 
-def shift_values(times: Mapping[Key, Ms], step_ms: float) -> dict[Key, Ms]:
+def shift_values[Key](times: Mapping[Key, Ms], step_ms: float) -> dict[Key, Ms]:
     return {key: shift(at, step_ms) for key, at in times.items()}
 
 
-def shift_fields(struct: StructT, step_ms: float, *names: str) -> StructT:
+def shift_fields[StructT: msgspec.Struct](struct: StructT, step_ms: float, *names: str) -> StructT:
     return msgspec.structs.replace(struct, **{name: shift(getattr(struct, name), step_ms) for name in names})

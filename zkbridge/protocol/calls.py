@@ -7,7 +7,7 @@ registered handler. Both processes look up the command's requirements in `COMMAN
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from zkbridge.protocol import (
     alerts,
@@ -30,9 +30,6 @@ from zkbridge.protocol import (
     workload,
 )
 from zkbridge.protocol.base import Message, Request
-
-ParamsT = TypeVar("ParamsT", bound=Request)
-ResultT = TypeVar("ResultT", bound=Message)
 
 DEFAULT_TIMEOUT_SECONDS = 10.0
 # For commands that may transfer a large value, or wait behind one. They fail sooner if the link makes no progress.
@@ -57,7 +54,7 @@ TOPIC_PERMISSIONS = {"security": HEALTH_SECURITY}
 
 
 @dataclass(frozen=True)
-class Command(Generic[ParamsT, ResultT]):
+class Command[ParamsT: Request, ResultT: Message]:
     """The declaration of a bridge command.
 
     Attributes:
@@ -85,7 +82,7 @@ class Command(Generic[ParamsT, ResultT]):
 COMMANDS: dict[str, Command[Any, Any]] = {}
 
 
-def _declare(
+def _declare[ParamsT: Request, ResultT: Message](
     name: str,
     params: type[ParamsT],
     result: type[ResultT],

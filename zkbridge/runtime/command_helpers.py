@@ -6,12 +6,11 @@ from typing import Any
 
 import msgspec
 
-from zkbridge.protocol.base import CommandError, Path
-from zkbridge.protocol.calls import ParamsT
+from zkbridge.protocol.base import CommandError, Path, Request
 from zkbridge.protocol.topics import InvalidTopicError, check_new_path, check_path
 
 
-def parse_params(params: dict[str, Any], params_type: type[ParamsT]) -> ParamsT:
+def parse_params[ParamsT: Request](params: dict[str, Any], params_type: type[ParamsT]) -> ParamsT:
     """Convert a call's parameters to ``params_type``. Raise `CommandError` if any is invalid or unknown."""
     try:
         return msgspec.convert(params, params_type)

@@ -14,8 +14,8 @@ import msgspec
 
 from zkbridge.common.abbreviation import abbreviate_json
 from zkbridge.protocol import calls
-from zkbridge.protocol.base import CommandError, ErrorInfo
-from zkbridge.protocol.calls import COMMANDS, DEFAULT_TIMEOUT_SECONDS, Command, ParamsT, ResultT
+from zkbridge.protocol.base import CommandError, ErrorInfo, Message, Request
+from zkbridge.protocol.calls import COMMANDS, DEFAULT_TIMEOUT_SECONDS, Command
 from zkbridge.protocol.frames import Call, Result
 from zkbridge.protocol.status import explain_needs_mirror
 from zkbridge.runtime.command_helpers import parse_params
@@ -48,13 +48,15 @@ class Dispatcher:
         self._is_on_demand = is_on_demand
         self._on_demand_handlers: dict[str, Callable[[Any], Awaitable[Any]]] = {}
 
-    def register(self, command: Command[ParamsT, ResultT], handler: Callable[[ParamsT], Awaitable[ResultT]]) -> None:
+    def register[ParamsT: Request, ResultT: Message](
+        self, command: Command[ParamsT, ResultT], handler: Callable[[ParamsT], Awaitable[ResultT]]
+    ) -> None:
         """Register a command's handler. The handler receives validated parameters and may raise `CommandError`."""
         if command.name in self.handlers:
             raise ValueError(f"The command {command.name} already has a handler.")
         self.handlers[command.name] = handler
 
-    def register_on_demand(
+    def register_on_demand[ParamsT: Request, ResultT: Message](
         self, command: Command[ParamsT, ResultT], handler: Callable[[ParamsT], Awaitable[ResultT]]
     ) -> None:
         """Register the handler that replaces the usual one in on-demand mode."""

@@ -385,7 +385,7 @@ class _LoggingSSLObject(ssl.SSLObject):
     def do_handshake(self) -> None:
         try:
             super().do_handshake()
-        except (ssl.SSLWantReadError, ssl.SSLWantWriteError, ssl.SSLEOFError):
+        except ssl.SSLWantReadError, ssl.SSLWantWriteError, ssl.SSLEOFError:
             raise
         except ssl.SSLError as error:
             reason = getattr(error, "verify_message", "") or (error.reason or str(error)).replace("_", " ").lower()

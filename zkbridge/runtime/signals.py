@@ -7,7 +7,6 @@ import logging
 from collections.abc import Callable, Iterator, Sequence
 from enum import IntEnum
 from operator import itemgetter
-from typing import Generic, ParamSpec
 
 from zkbridge.model.observations import (
     CertificateValidity,
@@ -22,8 +21,6 @@ from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.model.visibility import Revocation
 from zkbridge.protocol.base import ErrorInfo, Ms, Path
 from zkbridge.protocol.znodes import Change
-
-P = ParamSpec("P")
 
 logger = logging.getLogger(__name__)
 
@@ -45,7 +42,7 @@ class Phase(IntEnum):
     LATE = 2
 
 
-class Signal(Generic[P]):
+class Signal[**P]:
     """Call receivers in a fixed order, like a Django signal.
 
     Attributes:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 from zkbridge.protocol.base import Message, Ms
 from zkbridge.protocol.classroom import Classroom
@@ -14,8 +14,6 @@ from zkbridge.protocol.scenarios import Scenarios
 from zkbridge.protocol.topics import Topic, parse_topic
 from zkbridge.protocol.workload import Workload
 from zkbridge.runtime.signals import Signal
-
-MessageT = TypeVar("MessageT", bound=Message)
 
 # Only the demo lab registers these topics, but clients can subscribe to them on any cluster. A cluster without a lab
 # serves these empty values.
@@ -110,7 +108,7 @@ class TopicRegistry:
         self._invalidation_count += 1
         self.changed.send()
 
-    def read(self, key: str, value_type: type[MessageT], now_ms: Ms) -> MessageT:
+    def read[MessageT: Message](self, key: str, value_type: type[MessageT], now_ms: Ms) -> MessageT:
         """Compute a topic for use inside the bridge."""
         value = self.value(parse_topic(key), now_ms)
         assert isinstance(value, value_type)

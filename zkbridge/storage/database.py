@@ -14,7 +14,7 @@ import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 
@@ -67,7 +67,6 @@ CREATE INDEX marks_by_severity ON marks (severity, at);
 
 _STALLED_REASON = "the disk is not responding"
 
-T = TypeVar("T")
 
 logger = logging.getLogger(__name__)
 
@@ -118,7 +117,7 @@ class Database:
         # A no-op that is queued after a call times out. Its completion shows that the thread is responsive again.
         self._stall_probe: Future[None] | None = None
 
-    async def call(self, function: Callable[..., T], *arguments: object) -> T:
+    async def call[T](self, function: Callable[..., T], *arguments: object) -> T:
         """Run a function on the database's thread, and return its result.
 
         Raises:

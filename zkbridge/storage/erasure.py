@@ -44,7 +44,7 @@ def find_added_paths(stored: bytes, current: PathFilter) -> list[Path]:
     """Return the paths that conceal more than the ``stored`` result of `encode_paths` did."""
     try:
         hidden, redacted = msgspec.json.decode(stored, type=tuple[set[str], set[str]])
-    except (msgspec.DecodeError, UnicodeDecodeError):  # It is not known which paths were applied.
+    except msgspec.DecodeError, UnicodeDecodeError:  # It is not known which paths were applied.
         return [*current.hidden, *current.redacted]
     return [
         path
@@ -73,7 +73,7 @@ def erase(connection: sqlite3.Connection, added: Sequence[Path], now_ms: Ms, *, 
             row_id, collection, key, content = row
             try:
                 retained = keep(collection, key, msgspec.json.decode(content, type=dict))
-            except (ValueError, LookupError, TypeError, AttributeError, msgspec.DecodeError):  # The record is damaged.
+            except ValueError, LookupError, TypeError, AttributeError, msgspec.DecodeError:  # The record is damaged.
                 retained = None
             if retained is None:
                 counts[_NOUNS.get(collection, "other record")] += 1

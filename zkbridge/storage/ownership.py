@@ -19,7 +19,7 @@ import logging
 import os
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
-from typing import Literal, NamedTuple, TypeVar
+from typing import Literal, NamedTuple
 
 import msgspec
 from msgspec.structs import replace
@@ -44,7 +44,6 @@ _REPLACED = "~replaced-"
 
 OwnerKind = Literal["entry", "named-run", "unnamed-run"]
 
-T = TypeVar("T")
 
 logger = logging.getLogger(__name__)
 
@@ -409,10 +408,10 @@ def _move(source: Path, target: Path) -> None:
         ) from None
 
 
-def _read(file: Path, value_type: type[T]) -> T | None:
+def _read[T](file: Path, value_type: type[T]) -> T | None:
     try:
         return msgspec.json.decode(file.read_bytes(), type=value_type)
-    except (FileNotFoundError, NotADirectoryError, msgspec.DecodeError, UnicodeDecodeError):
+    except FileNotFoundError, NotADirectoryError, msgspec.DecodeError, UnicodeDecodeError:
         return None
 
 

@@ -12,7 +12,7 @@ import contextlib
 import logging
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 import msgspec
 
@@ -40,12 +40,11 @@ _RESET_ERROR = ErrorInfo(
 
 _DELETE_RECORD = "DELETE FROM records WHERE collection = ? AND key = ?"
 
-T = TypeVar("T")
 
 logger = logging.getLogger(__name__)
 
 
-class Record(msgspec.Struct, Generic[T], frozen=True):
+class Record[T](msgspec.Struct, frozen=True):
     """An immutable value with a timestamp. The record expires when ``at_ms`` is older than the retention period.
 
     ``at_ms`` is None while the value is still current, so that the record does not expire.
@@ -56,7 +55,7 @@ class Record(msgspec.Struct, Generic[T], frozen=True):
 
 
 @dataclass(frozen=True)
-class Collection(Generic[T]):
+class Collection[T]:
     """A bounded set of records that belongs to one feature.
 
     Attributes:
@@ -111,7 +110,7 @@ class RecordStore:
         self._stored: _Records = {}
         self._stored_reset_count = 0
 
-    def register(self, collection: Collection[T]) -> None:
+    def register[T](self, collection: Collection[T]) -> None:
         """Add a collection, or replace the one of that name. One that is added after startup is not restored."""
         self._collections = [*(other for other in self._collections if other.name != collection.name), collection]
         self._records.pop(collection.name, None)
@@ -229,7 +228,7 @@ class RecordStore:
                 for key, at_ms, value in connection.execute(query, [collection.name]).fetchall():
                     try:
                         decoded[key] = Record(at_ms, msgspec.json.decode(value, type=collection.value_type))
-                    except (msgspec.DecodeError, UnicodeDecodeError):
+                    except msgspec.DecodeError, UnicodeDecodeError:
                         self._database.set_aside(connection, collection.name, key, value)
                         connection.execute(_DELETE_RECORD, [collection.name, key])
                 records[collection.name] = decoded

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from typing import Any, TypeVar
+from typing import Any
 
 import aiohttp
 import msgspec
@@ -13,8 +13,6 @@ from zkbridge.zookeeper.mntr import InvalidMetricsError, parse_monitor
 from zkbridge.zookeeper.poll_cost import PollCost
 from zkbridge.zookeeper.poll_deadlines import Deadline, get_slowdown, progress_timeout, record_round_trip
 from zkbridge.zookeeper.srvr import MODES, SrvrReply, parse_version
-
-T = TypeVar("T")
 
 MAX_RESPONSE_BYTES = 4 * 1024 * 1024  # Enough for about 20,000 connections or sessions.
 
@@ -157,7 +155,7 @@ class AdminServerClient:
             raise AdminServerError(f"AdminServer on port {port} returned invalid snapshot information")
         return zxid, reply.timestamp * 1000.0
 
-    async def run_command(
+    async def run_command[T](
         self, host: str, port: int, command: str, response_type: type[T], cost: PollCost | None = None
     ) -> T:
         """Run an AdminServer command and decode its response.
@@ -208,7 +206,7 @@ class AdminServerClient:
             raise AdminServerError(f"cannot query AdminServer on port {port}: {_describe_error(error)}") from None
         try:
             return msgspec.json.decode(body, type=response_type)
-        except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
+        except msgspec.MsgspecError, UnicodeDecodeError, RecursionError:
             reason = "it returned a web page" if body.lstrip()[:1] == b"<" else "it returned an unrecognized response"
             raise AdminServerError(f"the service on port {port} is not AdminServer: {reason}") from None
 

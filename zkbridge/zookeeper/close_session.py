@@ -131,7 +131,7 @@ async def _attach(connection: WireConnection, session: int, timeout_ms: int) -> 
     try:
         async with asyncio.timeout(STEP_TIMEOUT_SECONDS):
             granted = await connection.handshake(connect)
-    except (ConnectionLostError, TimeoutError):
+    except ConnectionLostError, TimeoutError:
         raise SessionNotClosedError(
             "the server did not accept the session: it may have no quorum, or require TLS"
         ) from None
@@ -149,7 +149,7 @@ async def _authenticate(connection: WireConnection, host: str, credentials: Clus
             await check_admitted(connection)
     except AuthenticationError as error:
         raise SessionNotClosedError(str(error)) from None
-    except (ConnectionLostError, TimeoutError):
+    except ConnectionLostError, TimeoutError:
         raise SessionNotClosedError("the server closed the connection before the session could be closed") from None
 
 

@@ -337,7 +337,7 @@ async def _speaks_tls(address: str, port: int) -> bool:
             return True
     except ssl.SSLError as error:
         return "ALERT" in str(error) or "CERTIFICATE" in str(error)
-    except (OSError, TimeoutError):
+    except OSError, TimeoutError:
         return False
 
 

@@ -380,7 +380,7 @@ class Discovery:
         try:
             async with asyncio.timeout(IDENTIFY_TIMEOUT_SECONDS):
                 address_infos = await asyncio.get_running_loop().getaddrinfo(*address, proto=socket.IPPROTO_TCP)
-        except (OSError, UnicodeError):
+        except OSError, UnicodeError:
             return []
         ips = list(dict.fromkeys(str(socket_address[0]) for *_, socket_address in address_infos))[:MAX_SAMPLES]
         samples: list[int] = []

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 
@@ -37,8 +37,6 @@ from zkbridge.zookeeper.requests import (
     ZooKeeperRequest,
 )
 from zkbridge.zookeeper.transactions import strip_data
-
-Value = TypeVar("Value")
 
 # No znode exists at this path, and clients cannot create one.
 NONEXISTENT_PATH = "/zookeeper/config/none"
@@ -77,7 +75,7 @@ class SessionFilter:
         steps = tuple((path, count) for path, count in item.counter_steps if self._is_visible(path))
         return msgspec.structs.replace(item, writes=writes, counter_steps=steps)
 
-    def _filter_paths(self, by_path: dict[Path, Value] | None) -> dict[Path, Value] | None:
+    def _filter_paths[Value](self, by_path: dict[Path, Value] | None) -> dict[Path, Value] | None:
         return None if by_path is None else {path: value for path, value in by_path.items() if self._is_visible(path)}
 
     def _is_visible(self, path: Path) -> bool:

@@ -44,7 +44,7 @@ async def synced_zxid(session: Session) -> int:
     slowdown = max((get_slowdown(*address) for address in session.hosts.servers), default=1.0)
     try:
         await session.request(Sync(session.hosts.to_absolute("/")), SYNC_TIMEOUT_SECONDS * slowdown)
-    except (ZooKeeperError, TimeoutError):
+    except ZooKeeperError, TimeoutError:
         raise ProbeSessionError("Zooscope's session did not sync") from None
     return session.zxid
 

@@ -33,7 +33,7 @@ async def accepts_request_size(
                 return True
             # A server without a quorum drops every connection. Send a small request to confirm that size was the cause.
             return False if await _responds_to_size(host, port, MIN_CONNECT_BYTES, tls) else None
-    except (OSError, UnicodeError):  # OSError includes TimeoutError.
+    except OSError, UnicodeError:  # OSError includes TimeoutError.
         return None
 
 

@@ -117,7 +117,7 @@ def parse_monitor(response: Mapping[str, msgspec.Raw]) -> dict[str, Any]:
         if name in response:
             try:
                 metrics[canonical] = msgspec.json.decode(response[name], type=int | float | str | None)
-            except (msgspec.MsgspecError, UnicodeDecodeError):
+            except msgspec.MsgspecError, UnicodeDecodeError:
                 raise InvalidMetricsError(f"{name} is not a number") from None
     if not isinstance(metrics.get("server_state"), str):
         raise InvalidMetricsError("server_state is missing")
@@ -130,7 +130,7 @@ def build_report(server: str, at: Ms, source: Any, metrics: Mapping[str, Any]) -
     def get_float(name: str) -> float | None:
         try:
             value = float(metrics[name])
-        except (KeyError, TypeError, ValueError):
+        except KeyError, TypeError, ValueError:
             return None
         return value if math.isfinite(value) and 0 <= value < _MAX_VALUE else None
 

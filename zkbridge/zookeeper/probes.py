@@ -239,7 +239,7 @@ class ServerProbes:
             await asyncio.sleep(RESET_WAIT_SECONDS)
             if writer.get_extra_info("socket").getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
                 raise ConnectionResetError
-        except (ConnectionResetError, BrokenPipeError):  # Linux reports EPIPE if FIN and RST arrive during `connect`.
+        except ConnectionResetError, BrokenPipeError:  # Linux reports EPIPE if FIN and RST arrive during `connect`.
             return Probe(member, self._clock(), reason=_RESETS_CONNECTIONS, failure="reset")
         except ConnectionRefusedError:
             # A process that is exiting closes one connection and refuses the next.
@@ -257,7 +257,7 @@ class ServerProbes:
         try:
             async with asyncio.timeout(_get_timeout_seconds(member)):
                 return await self._admin.get_srvr(member.host, member.admin_port)
-        except (AdminServerError, TimeoutError):
+        except AdminServerError, TimeoutError:
             return None
 
     async def _get_session_on(self, member: Member) -> BridgeSession | None:

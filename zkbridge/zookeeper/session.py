@@ -315,7 +315,7 @@ class Session:
                 await self.request(ExistsRequest(self.hosts.to_absolute("/")), timeout_seconds)
         except ZooKeeperError as error:
             return error.code != CONNECTION_LOSS
-        except (OSError, UnicodeError, TimeoutError):
+        except OSError, UnicodeError, TimeoutError:
             return False
         return True
 
@@ -411,7 +411,7 @@ class Session:
             try:
                 async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
                     address_infos = await loop.getaddrinfo(host, port, proto=socket.IPPROTO_TCP)
-            except (OSError, UnicodeError, TimeoutError):
+            except OSError, UnicodeError, TimeoutError:
                 attempts.append(diagnosis.diagnose_unresolved_host(host, port))
                 return []
             return [(host, str(socket_address[0]), port) for *_, socket_address in address_infos]

@@ -6,7 +6,6 @@ import asyncio
 import math
 import time
 from collections.abc import Awaitable, Callable
-from typing import Generic, TypeVar
 
 from msgspec.structs import replace
 
@@ -19,8 +18,6 @@ from zkbridge.zookeeper.client_lists import ListingError, fetch_listing, parse_c
 from zkbridge.zookeeper.poll_cost import LONG_RESPONSE_TIMEOUT_SECONDS, MAX_DELAY_SECONDS, PollCost
 from zkbridge.zookeeper.srvr import SrvrReply
 from zkbridge.zookeeper.tls import TlsContext
-
-T = TypeVar("T")
 
 # Polls start with a probe, so this means every ordinary round, or every second fast one.
 MIN_ADMIN_INTERVAL_SECONDS = 0.75
@@ -44,7 +41,7 @@ _NO_EXPIRY_TIMES_HINT = (
 )
 
 
-class _ListPoll(Generic[T]):
+class _ListPoll[T]:
     """One list from one source, with at most one query in progress.
 
     Attributes:

@@ -232,7 +232,7 @@ def _parse_closed_ephemerals(record: bytes, start: int) -> tuple[list[Path], int
             if not path.startswith("/"):
                 return [], start
             paths.append(path)
-    except (struct.error, MalformedReplyError):
+    except struct.error, MalformedReplyError:
         return [], start
     return (paths, offset) if len(record) - offset in (0, _DIGEST.size) else ([], start)
 

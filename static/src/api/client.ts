@@ -33,7 +33,9 @@ type Input<T> = T extends Blob
 export type RequestOf<Method extends HttpMethod, Path extends ApiPath<Method>> = Endpoints[Method][Path] extends {
   request: infer T;
 }
-  ? Input<T>
+  ? string extends keyof T
+    ? object // The index signature of an empty request would forbid the options beside it.
+    : Input<T>
   : never;
 
 /**

@@ -6,7 +6,7 @@ import re
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 from urllib.parse import quote, urlsplit
 
 from playwright.sync_api import BrowserContext, ConsoleMessage, Dialog, Locator, StorageState, expect
@@ -15,8 +15,6 @@ from playwright.sync_api import Response as BrowserResponse
 
 from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_MS, TIMEOUT_SECONDS
-
-T = TypeVar("T")
 
 LIST_NODES_SCRIPT = """() => [...document.querySelectorAll('.slot-diagram .node')].map((node) => ({
     name: node.querySelector('.diagram-button').getAttribute('aria-description').split(',')[0],
@@ -215,7 +213,7 @@ class Page:
             with self.tab.expect_navigation():
                 link.click()
 
-    def wait_until(self, description: str, condition: Callable[[], T], timeout: float = TIMEOUT_SECONDS) -> T:
+    def wait_until[T](self, description: str, condition: Callable[[], T], timeout: float = TIMEOUT_SECONDS) -> T:
         """Poll ``condition`` and return its first true result. Browser events are processed between polls."""
         return wait_for(
             description,

@@ -326,14 +326,14 @@ class Solr(Cluster):
         try:
             nodes = self._call("CLUSTERSTATUS", member)["cluster"]["live_nodes"]
             overseer = self._call("OVERSEERSTATUS", member)["leader"]
-        except (OSError, HTTPException):
+        except OSError, HTTPException:
             return None
         return Status(overseer.removesuffix("_solr"), [node.removesuffix("_solr") for node in nodes])
 
     def is_fully_replicated(self) -> bool:
         try:
             collections = self._call("CLUSTERSTATUS")["cluster"]["collections"].values()
-        except (OSError, HTTPException):
+        except OSError, HTTPException:
             return False
         shards = [shard for collection in collections for shard in collection["shards"].values()]
         return all(replica["state"] == "active" for shard in shards for replica in shard["replicas"].values())

@@ -73,7 +73,7 @@ class Spark:
         try:
             with urlopen(f"http://127.0.0.1:{self._ui_ports[name]}/json/", timeout=TIMEOUT_SECONDS) as response:
                 return dict(json.load(response))
-        except (OSError, json.JSONDecodeError):  # A master that is starting may not answer with JSON yet.
+        except OSError, json.JSONDecodeError:  # A master that is starting may not answer with JSON yet.
             return {}
 
 

@@ -157,7 +157,7 @@ class Observer:
         try:
             health = json.loads(result.stdout)
             return _to_view(health["status"], health)
-        except (ValueError, KeyError):
+        except ValueError, KeyError:
             return View(time.time(), "no report", summary=(result.stdout + result.stderr).decode()[-500:])
 
     def read_events(self) -> list[Event]:

@@ -254,7 +254,7 @@ class Sequence:
                 write, request = self._log.prepare(client, self._head, self._random)
                 try:
                     results = request.commit_async().get(timeout=TIMEOUT_SECONDS)
-                except (ConnectionLoss, SessionExpiredError):
+                except ConnectionLoss, SessionExpiredError:
                     self._look_up(client, write)
                     continue
                 assert not any(isinstance(result, Exception) for result in results), f"convergence: {results}"

@@ -6,7 +6,6 @@ Every operation is retried. On a busy machine, a connection can be lost at any t
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TypeVar
 
 import msgspec
 from kazoo.client import KazooClient
@@ -21,8 +20,6 @@ from zkbridge.model.znode import Znode
 CONFIG = "/zookeeper/config"
 
 STATIC_DIRECTORY_SIZE = 100
-
-T = TypeVar("T")
 
 
 def comparable(znodes: dict[str, Znode]) -> dict[str, Znode]:
@@ -58,7 +55,7 @@ def create_static_znodes(hosts: str, count: int) -> None:
     _run_with_retries(hosts, create_missing)
 
 
-def _run_with_retries(hosts: str, operation: Callable[[KazooClient], T]) -> T:
+def _run_with_retries[T](hosts: str, operation: Callable[[KazooClient], T]) -> T:
     """Run an idempotent operation, and repeat it if the connection or the session is lost."""
     retry = KazooRetry(max_tries=-1, max_delay=1.0, deadline=TIMEOUT_SECONDS)
     with connected(hosts) as client:

@@ -20,7 +20,6 @@ import threading
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import TypeVar
 
 import msgspec
 from kazoo.client import KazooClient
@@ -31,8 +30,6 @@ from tests.long.soak.record import Summary
 from tests.long.soak.reference_tree import ensure_path
 from tests.support.committed_change import Op
 from tests.support.timeouts import TIMEOUT_SECONDS
-
-T = TypeVar("T")
 
 WRITERS = 6
 DIRECTORIES = 4
@@ -204,7 +201,7 @@ class Writer:
             return
         self._commit([Op("deleted", path, low, self._max_zxid())])
 
-    def _try_request(self, send: Callable[[], T]) -> T | None:
+    def _try_request[T](self, send: Callable[[], T]) -> T | None:
         """Call ``send`` and return its response, or None for an unknown outcome."""
         try:
             return send()
@@ -212,7 +209,7 @@ class Writer:
             if all(owner == self._session() for owner in self.ephemerals.values()):
                 raise
             return None  # The znode may have been an ephemeral whose session has expired.
-        except (KazooException, self.client.handler.timeout_exception):
+        except KazooException, self.client.handler.timeout_exception:
             return None
 
     # Reads
@@ -225,13 +222,13 @@ class Writer:
         names: list[str] = self._read_after_sync(lambda: self.client.get_children(parent))
         return next((f"{parent}/{name}" for name in names if name.startswith(start)), "")
 
-    def _read_after_sync(self, read: Callable[[], T]) -> T:
+    def _read_after_sync[T](self, read: Callable[[], T]) -> T:
         """Send a sync and call ``read``. Retry until a server responds."""
         while True:
             try:
                 self.client.sync(self.root_path)
                 return read()
-            except (KazooException, self.client.handler.timeout_exception):
+            except KazooException, self.client.handler.timeout_exception:
                 time.sleep(0.05)
 
     def _record_lost_ephemerals(self) -> None:

@@ -4,13 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from itertools import islice
-from typing import TypeVar
 
 from kazoo.client import KazooClient, TransactionRequest
 
 WINDOW = 1_000
-
-T = TypeVar("T")
 
 
 def read_znodes(client: KazooClient, paths: Sequence[str], *, acls: bool = False) -> None:
@@ -20,7 +17,7 @@ def read_znodes(client: KazooClient, paths: Sequence[str], *, acls: bool = False
             result.get()
 
 
-def write_znodes(client: KazooClient, items: Iterable[T], add: Callable[[TransactionRequest, T], object]) -> None:
+def write_znodes[T](client: KazooClient, items: Iterable[T], add: Callable[[TransactionRequest, T], object]) -> None:
     remaining = iter(items)
     while batch := list(islice(remaining, WINDOW)):
         transaction = client.transaction()

@@ -134,4 +134,4 @@ def run_rounds() -> Rounds:
             small, large = (measure(client, ensemble.hosts, count) for count in ZNODE_COUNTS)
             # The small leak has no targets of its own, because a job's fixed costs dominate its dry run.
             small = [replace(metric, max_ratio=None) for metric in small]
-            yield [*small, *large, *map(compare_cost, small, large)]
+            yield [*small, *large, *map(compare_cost, small, large, strict=True)]

@@ -172,7 +172,7 @@ async def count_rejected_users(stack: Stack, *topics: str) -> int:
                     )
                 )
                 return live_client.values.keys() >= set(required_topics)
-        except (OSError, ConnectionClosed):
+        except OSError, ConnectionClosed:
             return False
 
     return ATTEMPTS - sum([await try_to_connect() for _ in range(ATTEMPTS)])

@@ -20,7 +20,7 @@ from msgspec.structs import replace
 from tests.tools.benchmarks.machine import describe_machine
 from tests.tools.benchmarks.metrics import Metric, Summary, format_table, save_results, summarize
 
-Rounds = Generator[list[Metric], None, None]
+Rounds = Generator[list[Metric]]
 Part = Callable[[], Rounds]
 
 DEFAULT_RUNS = 1

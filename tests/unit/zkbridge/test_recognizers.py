@@ -92,7 +92,7 @@ def test_each_kind_of_error_is_logged_once(caplog: pytest.LogCaptureFixture) -> 
     for data in ({"lag": "a"}, {"lag": "b"}, {}, {}):
         try:
             int(data["lag"])
-        except (KeyError, ValueError):
+        except KeyError, ValueError:
             failures.log_exception(WORKERS)
     assert [record.exc_info[0] for record in caplog.records] == [ValueError, KeyError]
 

@@ -4,16 +4,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Hashable, Iterable, Sequence
-from typing import Generic, TypeVar
 
 from zkbridge.features.applications.declarations import LITERAL, Declaration
 from zkbridge.mirror.tree import TreeReader
 from zkbridge.model.znode import join, parent_of
 
-Value = TypeVar("Value", bound=Hashable)
 
-
-class PatternIndex(Generic[Value]):
+class PatternIndex[Value: Hashable]:
     """Map path patterns to values. Patterns are indexed by a literal segment, so a lookup tests few of them."""
 
     def __init__(self, entries: Iterable[tuple[str, Value]]) -> None:

@@ -96,7 +96,7 @@ def _parse(text: bytes) -> Mapping[str, Any] | None:
     gc.disable()
     try:
         document = json.loads(text or b"{}")
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     finally:
         if was_collecting:

@@ -43,7 +43,7 @@ def _read_location(znode: ZnodeView) -> tuple[str, object]:
         host = parts[1]
         if isinstance(host, bytes):
             return f"{host.decode()},{parts[2]!r},{parts[3]!r}", fields.get(3, _OPEN)
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         pass
     return "", None
 

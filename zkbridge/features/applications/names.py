@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
 from itertools import islice
-from typing import NamedTuple, TypeVar, get_args
+from typing import NamedTuple, get_args
 
 from zkbridge.model.observations import format_hex
 from zkbridge.model.text import sanitize_name, shorten_name
@@ -26,10 +26,7 @@ _KIND_PRECEDENCE: tuple[GroupKind, ...] = ("election", "membership", "registry",
 assert set(_KIND_PRECEDENCE) == set(get_args(GroupKind))
 
 
-Value = TypeVar("Value")
-
-
-def put_bounded(
+def put_bounded[Value](
     store: dict[str, Value], key: str, value: Value, max_size: int, is_live: Callable[[str], object] = lambda key: None
 ) -> None:
     """Store a value. If the store exceeds ``max_size``, evict the oldest entries that are not live."""

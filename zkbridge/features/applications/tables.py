@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Generator, Iterator, Sequence
 from functools import lru_cache
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import msgspec
 
@@ -14,10 +14,8 @@ from zkbridge.protocol.application_tables import STATUS_COLUMN, TableColumn
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.problems import HealthStatus
 
-T = TypeVar("T")
-
 # A computation that yields wherever it can be paused, so that it does not block the event loop.
-Steps = Generator[None, None, T]
+type Steps[T] = Generator[None, None, T]
 
 Cell = str | int | None
 
@@ -91,7 +89,7 @@ def make_sort_key(text: str) -> str:
     return _DIGITS.sub(lambda digits: f"{len(digits[0]):03}{digits[0]}", text[: 2 * MAX_CELL_CHARS].lower())
 
 
-def split_into_steps(items: Sequence[T]) -> Iterator[Sequence[T]]:
+def split_into_steps[T](items: Sequence[T]) -> Iterator[Sequence[T]]:
     for start in range(0, len(items), _ITEMS_PER_STEP):
         yield items[start : start + _ITEMS_PER_STEP]
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 from functools import partial
-from typing import TypeVar
 
 from msgspec.structs import replace
 
@@ -69,8 +68,6 @@ from zkbridge.storage.records import RecordStore
 
 # The status is healthy only if this check has passed.
 _QUORUM_CHECK = "ensemble-unavailable"
-
-_ItemT = TypeVar("_ItemT", Problem, Silence)
 
 
 class ServerChecks:
@@ -328,9 +325,9 @@ class HealthFeature:
         # earlier advice has no result, and must stay in the security report.
         public_checks = {result.check.id for result in public_results}
 
-        def split(items: Sequence[_ItemT]) -> tuple[list[_ItemT], list[_ItemT]]:
-            public: list[_ItemT] = []
-            security: list[_ItemT] = []
+        def split[ItemT: (Problem, Silence)](items: Sequence[ItemT]) -> tuple[list[ItemT], list[ItemT]]:
+            public: list[ItemT] = []
+            security: list[ItemT] = []
             for item in items:
                 (public if item.severity != "advice" or item.check in public_checks else security).append(item)
             return public, security

@@ -8,14 +8,12 @@ from __future__ import annotations
 from collections.abc import Hashable, Mapping
 from dataclasses import dataclass, field
 from heapq import nlargest
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 from zkbridge.features.health.check import MAX_PROBLEMS_PER_CHECK
 from zkbridge.features.health.trend import Trend
 from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import Severity
-
-Subject = TypeVar("Subject", bound=Hashable)
 
 # To limit the work per check, only this many of the largest subjects are rated, plus any that are already tracked.
 MAX_RATED_SUBJECTS = 5 * MAX_PROBLEMS_PER_CHECK
@@ -35,7 +33,7 @@ class _SubjectState:
     trend: Trend = field(default_factory=Trend)
 
 
-class Thresholds(Generic[Subject]):
+class Thresholds[Subject: Hashable]:
     """Assign severities to the subjects that are closest to their limit, and forecast when they will reach it.
 
     The arguments are the fractions of the limit at which each severity begins.

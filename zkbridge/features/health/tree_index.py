@@ -10,7 +10,6 @@ import math
 from collections import Counter
 from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
 from dataclasses import dataclass
-from typing import Generic, TypeVar
 
 from zkbridge.features.health.credentials import CredentialIndex
 from zkbridge.features.health.low_counters import LowCounters
@@ -29,8 +28,6 @@ from zkbridge.model.znode import (
 )
 from zkbridge.protocol.base import Path
 from zkbridge.protocol.topics import MAX_PATH_DEPTH
-
-Key = TypeVar("Key", bound=Hashable)
 
 QUOTA_LIMITS_NAME = "zookeeper_limits"
 
@@ -57,7 +54,7 @@ class QuotaUsage:
     data_bytes: int = 0
 
 
-class ListSizes(Generic[Key]):
+class ListSizes[Key: Hashable]:
     """Track the serialized sizes of lists of strings as the lists change.
 
     Each string is serialized as a length prefix followed by the string's UTF-8 bytes.

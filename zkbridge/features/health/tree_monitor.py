@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from heapq import nlargest, nsmallest
-from typing import TypeVar
 
 from zkbridge.common.durations import format_duration
 from zkbridge.features.health.check import MAX_PROBLEMS_PER_CHECK, Check, CheckResult, format_path
@@ -41,8 +40,6 @@ from zkbridge.protocol.status import RELOADING
 from zkbridge.protocol.topics import MAX_PATH_DEPTH
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.signals import Signal
-
-Subject = TypeVar("Subject")
 
 SEQUENCE_LIMIT = Limit(2**31 - 1, "fixed")
 
@@ -372,7 +369,7 @@ class TreeMonitor:
             yield SUBTREE_GROWTH.build_problem("warning", path, message, measurement=Measurement(znodes, "count"))
 
 
-def _to_fractions(values: Mapping[Subject, int], limit: Limit) -> dict[Subject, float]:
+def _to_fractions[Subject](values: Mapping[Subject, int], limit: Limit) -> dict[Subject, float]:
     return {subject: value / limit.value for subject, value in values.items()}
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Collection
-from typing import TypeVar
 
 import msgspec
 
@@ -35,8 +34,6 @@ from zkbridge.protocol.base import CommandError, ErrorInfo, Path
 
 QUERY_TIMEOUT_SECONDS = 8.0
 SLOW_QUERY_TIMEOUT_SECONDS = 60.0
-
-T = TypeVar("T")
 
 
 class ChangeQueries:
@@ -162,14 +159,14 @@ class ChangeQueries:
     async def fill_acls(self, rows: list[messages.RowAcl]) -> None:
         await self._query(messages.FillAcls(rows), object, SLOW_QUERY_TIMEOUT_SECONDS)
 
-    async def _query(
+    async def _query[T](
         self, request: messages.Request, response_type: type[T], timeout_seconds: float = QUERY_TIMEOUT_SECONDS
     ) -> T:
         self._prepare()
         try:
             async with asyncio.timeout(timeout_seconds):
                 response = await self._process.request(request)
-        except (TimeoutError, ProcessExitedError):
+        except TimeoutError, ProcessExitedError:
             error = self._process.error or ErrorInfo(
                 NOT_RECORDED_CODE, "The history is not responding.", "Try again in a few seconds."
             )

@@ -14,7 +14,6 @@ import logging
 import time
 from collections.abc import Callable, Collection, Sequence
 from itertools import product
-from typing import TypeVar
 from urllib.parse import quote
 
 import msgspec
@@ -90,7 +89,6 @@ MAX_POLL_GAP_MS = 5_000
 # If the clock is set back by more than this, a gap is recorded.
 MAX_CLOCK_REWIND_MS = 1_000
 
-T = TypeVar("T")
 
 logger = logging.getLogger(__name__)
 
@@ -192,7 +190,7 @@ class FrameRecorder:
             return RecordingOverview(now, now, [0] * request.buckets, gaps=[], markers=[], enabled=False)
         return await self._query(self._store.overview, request, now, self._error is not None)
 
-    async def _query(self, function: Callable[..., T], *arguments: object) -> T:
+    async def _query[T](self, function: Callable[..., T], *arguments: object) -> T:
         if not self._config:
             raise CommandError(
                 "no-recording", "Recording is disabled.", "An administrator can enable it with 'history_size_mb'."

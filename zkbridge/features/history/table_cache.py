@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Hashable
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 import duckdb
 
@@ -12,16 +12,14 @@ MAX_TABLES = 8
 # A reader that has not come back within this time has probably gone. If it has not, its table is built again.
 IDLE_SECONDS = 60.0
 
-T = TypeVar("T")
 
-
-class CachedTable(NamedTuple, Generic[T]):
+class CachedTable[T](NamedTuple):
     name: str
     read_at: float
     details: T
 
 
-class TableCache(Generic[T]):
+class TableCache[T]:
     """Take over the temporary table ``scratch_name`` each time that it has been built.
 
     Call all methods but `find` outside a transaction, because a rollback would undo their changes.

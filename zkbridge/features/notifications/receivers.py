@@ -282,7 +282,7 @@ def _run_check(request: dict[str, object]) -> list[int]:
             text=True,
             timeout=APPRISE_TIMEOUT_SECONDS,
         )
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         raise InvalidUrlError("cannot be validated because Apprise failed to start.") from None
     failed: list[int] = json.loads(output)["failed"]
     return failed

@@ -143,7 +143,7 @@ class SessionExpiryCommands:
         try:
             async with self._client.session.deadline(READ_TIMEOUT_SECONDS):
                 await self._catch_up()
-        except (ZooKeeperError, TimeoutError):
+        except ZooKeeperError, TimeoutError:
             message = "The ensemble is not responding, so the session was not expired."
             raise CommandError("invalid-state", message, "Try again in a few seconds.") from None
 

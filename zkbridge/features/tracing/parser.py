@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Callable, Iterator
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from zkbridge.protocol.znodes import ZnodeKind
 from zkbridge.zookeeper.requests import MalformedReplyError, read_string
@@ -34,9 +34,6 @@ _MULTI_HEADER = struct.Struct("!i?i")
 _REPLY_HEADER = struct.Struct("!iqi")
 _CONNECT_RESPONSE = struct.Struct("!iiq")
 _CONNECT_REQUEST = struct.Struct("!iqiq")
-
-
-T = TypeVar("T")
 
 
 class UntraceableError(Exception):
@@ -264,10 +261,10 @@ def count_predecessors(sequence_number: int, body: bytes) -> int:
         return -1
 
 
-def _translate_errors(read: Callable[[], T]) -> T:
+def _translate_errors[T](read: Callable[[], T]) -> T:
     try:
         return read()
-    except (struct.error, IndexError, MalformedReplyError):
+    except struct.error, IndexError, MalformedReplyError:
         raise UntraceableError("sent a frame that cannot be parsed") from None
 
 

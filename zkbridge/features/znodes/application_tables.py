@@ -17,7 +17,7 @@ from functools import partial
 from zkbridge.features.applications.declarations import Declaration
 from zkbridge.features.applications.feature import ApplicationsFeature
 from zkbridge.features.applications.row_cache import MAX_CACHE_BYTES, RowCache, Selection
-from zkbridge.features.applications.tables import STATES_BY_SEVERITY, Row, RowQuery, Steps, T, Table
+from zkbridge.features.applications.tables import STATES_BY_SEVERITY, Row, RowQuery, Steps, Table
 from zkbridge.features.znodes.last_known import LastKnownState
 from zkbridge.mirror.tree import Difference
 from zkbridge.model.znode import Znode
@@ -211,7 +211,7 @@ class ApplicationTableCommand:
             logger.info("Cannot read a znode's data: %s", error)
         return fetched
 
-    async def _run_in_slices(self, steps: Steps[T]) -> T:
+    async def _run_in_slices[T](self, steps: Steps[T]) -> T:
         """Run a computation in time slices.
 
         Concurrent requests take turns, so the event loop is never blocked for longer than one slice.

@@ -6,7 +6,6 @@ import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from ipaddress import ip_address, ip_network
 from itertools import islice
-from typing import TypeVar
 
 from msgspec.structs import replace
 
@@ -75,9 +74,6 @@ from zkbridge.zookeeper.session import ZooKeeperError
 MAX_CREATED_PARENTS = 64
 _FIRST_SEQUENCE_SUFFIX = "0000000000"
 
-_RequestT = TypeVar("_RequestT", bound=CreateZnode | SetData | DeleteZnode | SetAcl | ReadZnode)
-_ResultT = TypeVar("_ResultT", bound=WriteResult | ZnodeContents)
-
 
 class ZnodeCommands:
     """Handle the ``znode.*`` commands. Each handler returns a result or raises `CommandError`.
@@ -119,10 +115,11 @@ class ZnodeCommands:
         dispatcher.register(calls.ZNODE_ACL, self._with_warning(self.set_acl))
         dispatcher.register(calls.ZNODE_READ, self._with_warning(self.read))
 
-    def _with_warning(
-        self, handler: Callable[[_RequestT], Awaitable[_ResultT]]
-    ) -> Callable[[_RequestT], Awaitable[_ResultT]]:
-        async def handle(request: _RequestT) -> _ResultT:
+    def _with_warning[
+        RequestT: CreateZnode | SetData | DeleteZnode | SetAcl | ReadZnode,
+        ResultT: WriteResult | ZnodeContents,
+    ](self, handler: Callable[[RequestT], Awaitable[ResultT]]) -> Callable[[RequestT], Awaitable[ResultT]]:
+        async def handle(request: RequestT) -> ResultT:
             warning = self._find_write_warning(request.path)  # A write can make the application unrecognizable.
             return replace(await handler(request), write_warning=warning)
 
@@ -379,7 +376,7 @@ class ZnodeCommands:
             except ZooKeeperError as error:
                 if error.code in (errors.NO_AUTH, errors.BAD_VERSION):
                     self._skips_acls_by_generation = {generation: error.code == errors.BAD_VERSION}
-            except (CommandError, TimeoutError):
+            except CommandError, TimeoutError:
                 pass  # The read can still be answered.
         # After an inconclusive probe, the server decides about the write itself.
         return self._skips_acls_by_generation.get(generation, self._allow_changes)

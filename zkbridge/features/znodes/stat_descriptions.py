@@ -65,7 +65,7 @@ def _format_time(ms: int) -> str:
         return "not set"
     try:
         return datetime.fromtimestamp(ms / 1000, UTC).strftime("%Y-%m-%d %H:%M:%S.%f")[:-3] + " UTC"
-    except (OverflowError, OSError, ValueError):
+    except OverflowError, OSError, ValueError:
         return f"{ms} ms"
 
 

@@ -17,7 +17,7 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from itertools import pairwise
 from math import inf
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 import msgspec
 
@@ -63,8 +63,6 @@ _ZNODE_EVENTS: dict[str, type[ev.ZnodeEvent]] = {
     "acl": ev.AclChanged,
 }
 _COUNTED_KINDS = frozenset(("created", *_ZNODE_EVENTS))
-
-EventT = TypeVar("EventT", bound=Event)
 
 
 class _LoggedLeader(NamedTuple):
@@ -863,7 +861,7 @@ class EventCorrelator:
 
     # Helpers
 
-    def _log_record(
+    def _log_record[EventT: Event](
         self,
         event_type: type[EventT],
         record: ProcessRecord,
@@ -874,7 +872,7 @@ class EventCorrelator:
         """Log an event that is derived from a record in the lab's process log."""
         return self._add(event_type, record.at, record.process_id, record.path, cause, key, **fields)
 
-    def _log_from_change(
+    def _log_from_change[EventT: Event](
         self,
         event_type: type[EventT],
         change: Change,
@@ -906,7 +904,7 @@ class EventCorrelator:
             return key in self.get_ephemerals(self._owners.get(key, ""))
         return bool(self.get_ephemerals(key))
 
-    def _add(
+    def _add[EventT: Event](
         self,
         event_type: type[EventT],
         at: Ms,

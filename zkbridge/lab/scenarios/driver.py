@@ -10,7 +10,7 @@ import base64
 import time
 from collections.abc import Awaitable, Callable, Sequence
 from io import BytesIO
-from typing import IO, Any, TypeVar
+from typing import IO, Any
 
 import msgspec
 from msgspec.structs import replace
@@ -35,9 +35,6 @@ from zkbridge.zookeeper.session import Session
 
 # Measured durations do not depend on this interval, because they are computed from recorded timestamps.
 POLL_INTERVAL_SECONDS = 0.02
-
-T = TypeVar("T")
-Value = TypeVar("Value", bound=Message)
 
 
 class ScenarioError(Exception):
@@ -105,7 +102,7 @@ class LabDriver:
     def now(self) -> Ms:
         return self.context.clock()
 
-    def topic(self, kind: type[Value], name: str, **parameters: str | int) -> Value:
+    def topic[Value: Message](self, kind: type[Value], name: str, **parameters: str | int) -> Value:
         value = self.context.value(parse_topic(format_topic(name, **parameters)), self.now)
         assert isinstance(value, kind)
         return value
@@ -164,7 +161,7 @@ class LabDriver:
             and record.at >= since
         ]
 
-    async def wait_until(self, description: str, condition: Callable[[], T | None], timeout_seconds: float) -> T:
+    async def wait_until[T](self, description: str, condition: Callable[[], T | None], timeout_seconds: float) -> T:
         """Poll ``condition`` and return its first truthy result.
 
         On timeout, raise `ScenarioError` with ``description``.
@@ -261,7 +258,7 @@ class LabDriver:
     async def read(self, path: Path) -> ZnodeContents:
         return await self._call_typed(ZnodeContents, "znode.read", path=path)
 
-    async def _call_typed(self, response_type: type[Value], method: str, /, **params: Any) -> Value:
+    async def _call_typed[Value: Message](self, response_type: type[Value], method: str, /, **params: Any) -> Value:
         return msgspec.convert(await self.call(method, **params), response_type)
 
 

@@ -11,7 +11,7 @@ import heapq
 import re
 from bisect import bisect_right
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Literal, TypeVar
+from typing import Literal
 
 import msgspec
 
@@ -32,7 +32,6 @@ MAX_RESULT_ZNODES = 500  # Older result znodes are deleted, and their tasks are 
 
 Span = tuple[int, int]  # An inclusive range of task numbers.
 
-T = TypeVar("T", bound=msgspec.Struct)
 
 _TASK_NAME = re.compile(r"task-(\d{10})$")
 
@@ -132,11 +131,11 @@ def assign_tasks(
     return assignments
 
 
-def decode_json(data: bytes, struct_type: type[T]) -> T:
+def decode_json[T: msgspec.Struct](data: bytes, struct_type: type[T]) -> T:
     """Decode a znode's JSON data. If the data is empty or invalid, return a ``struct_type`` with default values."""
     try:
         return msgspec.json.decode(data, type=struct_type) if data else struct_type()
-    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+    except msgspec.DecodeError, UnicodeDecodeError, RecursionError:
         return struct_type()
 
 

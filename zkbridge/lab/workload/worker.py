@@ -389,7 +389,7 @@ class Worker:
             transaction.wait()
         except TransactionRejectedError:
             return False
-        except (KazooException, TimeoutError, self._client.handler.timeout_exception):
+        except KazooException, TimeoutError, self._client.handler.timeout_exception:
             self._record_outcome("unknown", tasks)
             raise
         self._record_outcome("done", tasks)

@@ -165,5 +165,5 @@ def fetch_json(port: int, path: str) -> Any:
     try:
         with urlopen(f"http://127.0.0.1:{port}{path}", timeout=10) as response:
             return json.load(response)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None

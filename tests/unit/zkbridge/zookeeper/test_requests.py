@@ -94,7 +94,7 @@ def test_truncated_reply_is_rejected(results: list[object], data: st.DataObject)
 def test_garbage_reply_raises_only_parse_errors(garbage: bytes) -> None:
     try:
         request_for([0]).deserialize(garbage, 0)
-    except (MalformedReplyError, struct.error):
+    except MalformedReplyError, struct.error:
         return
 
 

@@ -110,7 +110,7 @@ def test_garbage_reply_raises_only_parse_errors(garbage: bytes) -> None:
     for request in requests:
         try:
             request.deserialize(garbage, 0)
-        except (MalformedReplyError, struct.error):
+        except MalformedReplyError, struct.error:
             continue
 
 
