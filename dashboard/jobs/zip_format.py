@@ -54,6 +54,7 @@ _IGNORED_BY_HFS = re.compile(r"[\u200c-\u200f\u202a-\u202e\u206a-\u206f\ufeff]")
 _MISSING_VALUE = "the complete value is not available"
 
 _ENCRYPTED_FLAG = 0x1
+_UTF_8_FLAG = 0x800
 _MS_DOS_DIRECTORY_FLAG = 0x10
 _EARLIEST_ZIP_TIME = (1980, 1, 1, 0, 0, 0)
 
@@ -189,6 +190,7 @@ class ZipWriter:
         if entry.is_dir():
             entry.external_attr = (stat.S_IFDIR | 0o755) << 16 | _MS_DOS_DIRECTORY_FLAG
             entry.CRC = 0
+            entry.flag_bits = _UTF_8_FLAG  # Unlike `writestr`, `mkdir` would otherwise write "é" in code page 437.
             self._archive.mkdir(entry)
         else:
             entry.external_attr = (stat.S_IFREG | 0o644) << 16
