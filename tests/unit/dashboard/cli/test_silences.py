@@ -6,9 +6,9 @@ from datetime import datetime
 
 import click
 import pytest
-from click.testing import CliRunner
 
-from dashboard.cli.silences import add, parse_when, resolve_period
+from dashboard.cli.silences import parse_when, resolve_period
+from tests.support.cli import invoke
 
 
 @pytest.fixture(autouse=True)
@@ -61,4 +61,5 @@ def test_long_silence_into_the_next_day_needs_a_date(start: str, end: str) -> No
 
 @pytest.mark.parametrize("start", ["999999999w", "999999w", "0001-01-01", "9999-12-31T23:59"])
 def test_start_beyond_the_calendar_is_a_usage_error(start: str) -> None:
-    assert CliRunner().invoke(add, ["--reason", "x", "--start", start, "--end", "22:00"]).exit_code == 2
+    with pytest.raises(click.UsageError):
+        invoke("silence", "add", "--reason", "x", "--start", start, "--end", "22:00")
