@@ -111,7 +111,7 @@ See [Connect from another machine](../guide/command-line.md#connect-from-another
 In a directory with one version of the [wheel](../get-started.md#install-zooscope), name the extras that you need:
 
 ```sh
-pipx install --force "$(echo ./zooscope-*.whl)[postgres,sso]"
+pipx install --force --python python3.15 "$(echo ./zooscope-*.whl)[postgres,sso]"
 ```
 
 Extras that are already installed remain. In a virtual environment, use `pip install` without `--force`.
