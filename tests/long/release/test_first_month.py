@@ -88,6 +88,7 @@ class Month:
         admin.open_settings("Users")
         admin.find("summary", "Add user").click()
         admin.fill({"Username": "ann", "Password": PASSWORD})
+        admin.tab.get_by_role("combobox", name="Role").select_option("viewer")
         admin.button("Add", exact=True).click()
         expect(admin.tab.get_by_role("link", name="ann", exact=True)).to_be_visible()
         assert admin.request("POST", "/api/alerts/rules", {"name": "workers", "rule": RULE}).ok
