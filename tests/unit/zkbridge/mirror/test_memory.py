@@ -43,7 +43,7 @@ def test_estimate_is_close_to_allocated_memory(prefix: str, data_bytes: int) -> 
         allocated_bytes, _ = tracemalloc.get_traced_memory()
     finally:
         tracemalloc.stop()
-    # The estimate is made for Python 3.11. Later versions have smaller string objects.
+    # The estimate may be too high, which is safe, but hardly too low.
     assert 0.95 < tree.estimated_bytes / allocated_bytes < 1.35
 
     tree.apply({f"/a/{prefix}0": Znode(data=b"changed", data_length=7)})
