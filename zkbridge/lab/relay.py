@@ -261,7 +261,7 @@ class Relay:
 
     async def serve(self) -> None:
         await self.load()
-        async with await ipc.listen(self._control_socket, self._handle_request):
+        with contextlib.closing(await ipc.listen(self._control_socket, self._handle_request)):
             await self.clients.serve(self._trace_socket)
 
     async def load(self) -> list[str]:

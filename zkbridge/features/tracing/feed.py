@@ -103,7 +103,7 @@ class ClientFeed:
             finally:
                 listeners.discard(writer)
 
-        async with await ipc.listen(path, handle_connection):
+        with contextlib.closing(await ipc.listen(path, handle_connection)):
             while True:
                 await self._has_changes.wait()
                 self._has_changes.clear()

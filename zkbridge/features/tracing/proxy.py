@@ -83,7 +83,7 @@ class TracingProxy:
     async def serve(self, listener: socket.socket, path: Path) -> None:
         """Accept clients forever, and publish their state on the Unix socket at ``path``."""
         server = await asyncio.get_running_loop().create_server(self._accept, sock=listener)
-        async with server:
+        with contextlib.closing(server):  # With `async with`, SIGTERM would wait until every client has left.
             await self.feed.serve(path)
 
     def _accept(self) -> ClientProtocol:

@@ -20,6 +20,8 @@ HOST = "127.0.0.1"
 
 
 class Harness:
+    task: asyncio.Task[None]
+
     def __init__(self, tracing_proxy: TracingProxy, port: int, accepted: asyncio.Queue[Peer]) -> None:
         self.proxy = tracing_proxy
         self.peers: list[Peer] = []
@@ -45,7 +47,7 @@ async def harness(socket_dir: Path) -> AsyncIterator[Harness]:
     async with await asyncio.start_server(lambda *streams: accepted.put_nowait(Peer(*streams)), HOST, 0) as server:
         listener = socket.create_server((HOST, 0))
         harness = Harness(TracingProxy([server.sockets[0].getsockname()]), listener.getsockname()[1], accepted)
-        task = asyncio.create_task(harness.proxy.serve(listener, socket_dir / "s"))
+        harness.task = task = asyncio.create_task(harness.proxy.serve(listener, socket_dir / "s"))
         yield harness
         for peer in harness.peers:
             peer.writer.close()
@@ -65,6 +67,14 @@ async def test_connection_is_flushed_and_released_when_one_side_closes(harness: 
     await receiver.expect(data)
     await receiver.expect_eof()
     await harness.wait_until_idle()
+
+
+async def test_proxy_stops_while_a_client_and_the_bridge_are_connected(harness: Harness, socket_dir: Path) -> None:
+    await harness.connect_pair()
+    await until((socket_dir / "s").exists)
+    harness.peers.append(Peer(*await asyncio.open_unix_connection(socket_dir / "s")))
+    harness.task.cancel()
+    await until(harness.task.cancelled)
 
 
 async def test_slow_receiver_slows_the_sender(harness: Harness) -> None:
