@@ -25,7 +25,7 @@ def open_source(source: LocalFile, *, may_be_missing: bool = False) -> Iterator[
     """
     if source.is_directory:
         reject_linked_directory(source.path)
-        is_missing = may_be_missing and not source.path.exists()
+        is_missing = may_be_missing and _is_missing(source.path)
         if is_missing:
             note(f"{source.name} does not exist, so it counts as empty.")
         with tempfile.TemporaryFile() as file:
@@ -36,6 +36,15 @@ def open_source(source: LocalFile, *, may_be_missing: bool = False) -> Iterator[
         if not file.seekable():
             raise click.ClickException(f"{source.name} is a pipe, which cannot be read twice. Save it to a file first.")
         yield file
+
+
+def _is_missing(path: Path) -> bool:
+    """Unlike `Path.exists`, raise an error if the answer is unknown, such as in a parent that we may not enter."""
+    try:
+        path.stat()
+    except FileNotFoundError:
+        return True
+    return False
 
 
 def reject_linked_directory(path: Path) -> None:

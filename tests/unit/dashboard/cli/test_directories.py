@@ -69,6 +69,15 @@ async def upload(tree: FakeTree, content: bytes) -> None:
     await PlannedJob(tree, create_upload, options).run()
 
 
+def test_only_a_missing_directory_counts_as_empty(tmp_path: Path) -> None:
+    with open_source(LocalFile(f"{tmp_path}/missing/conf/"), may_be_missing=True) as file:
+        assert not ZipReader(file).has_files
+    # Root may enter every directory, so a name that is too long stands for one that cannot be examined.
+    source = LocalFile(f"{tmp_path}/{'x' * 300}/conf/")
+    with pytest.raises(OSError, match="too long"), open_source(source, may_be_missing=True):
+        pass
+
+
 def make_random_tree(generator: random.Random) -> FakeTree:
     tree = FakeTree("/c/file")
     parents = ["/c"]
