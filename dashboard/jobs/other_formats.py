@@ -15,6 +15,7 @@ import msgspec
 from dashboard.jobs.export_format import InvalidExportError, UnusableExportError, check_data_length, check_relative_path
 from dashboard.jobs.new_acls import Tally
 from dashboard.jobs.subtree import ZnodeItem, join_path, name_of, parent_of, sort_key
+from zkbridge.common.abbreviation import abbreviate
 from zkbridge.protocol.editing import AclEntry
 
 # These limits are needed because the whole decompressed file is held in memory for sorting. They also guard against
@@ -189,10 +190,9 @@ def _parse_zoonavigator(lines: Iterable[bytes]) -> list[ZnodeItem]:
     try:
         trees = msgspec.json.decode(content, type=list[_Tree])
     except RecursionError:
-        reason = "The znodes of this ZooNavigator file are nested too deeply. The limit is about 480 levels."
-        raise UnusableExportError(reason) from None
+        raise UnusableExportError("The znodes of this ZooNavigator file are nested too deeply.") from None
     except ValueError as error:
-        raise InvalidExportError(1, f"invalid ZooNavigator export: {error}.") from None
+        raise InvalidExportError(1, f"invalid ZooNavigator export: {abbreviate(str(error), 300)}.") from None
     znodes = ZnodeCollector()
     pending = [("", tree) for tree in trees]
     while pending:

@@ -11,6 +11,7 @@ import gc
 import json
 import zlib
 from collections.abc import Mapping
+from itertools import chain
 from typing import Any, NamedTuple
 
 # The budget for one call to an application-specific function (see `zkbridge.features.applications.declarations`). For
@@ -20,13 +21,16 @@ BYTES_PER_JSON_VALUE = 16
 # Documents up to this size are not charged to the budget, because parsing one costs less than mirroring its znode.
 SMALL_DOCUMENT_BYTES = 4_096
 
+# The parser accepts tens of thousands of levels. Formatting such a value with `str` would take a second, or fail.
+MAX_DEPTH = 100
+
 # Helix and Storm use gzip. Solr uses zlib (ZLibCompressor), whose header starts with 0x78.
 _COMPRESSION_HEADERS = (b"\x1f\x8b", b"\x78")
 _DETECT_HEADER_WBITS = 32 + zlib.MAX_WBITS
 
 
 class Decoded(NamedTuple):
-    # None if the data is not a JSON object or exceeds the budget.
+    # None if the data is not a JSON object, or exceeds the budget or `MAX_DEPTH`.
     document: Mapping[str, Any] | None
     cost_bytes: int
 
@@ -101,4 +105,17 @@ def _parse(text: bytes) -> Mapping[str, Any] | None:
     finally:
         if was_collecting:
             gc.enable()
-    return document if isinstance(document, dict) else None
+    if not isinstance(document, dict):
+        return None
+    may_be_deep = text.count(b"[") + text.count(b"{") > MAX_DEPTH
+    return None if may_be_deep and _is_too_deep(document) else document
+
+
+def _is_too_deep(document: dict[str, Any]) -> bool:
+    level: list[Any] = [document]
+    for _ in range(MAX_DEPTH):
+        children = chain.from_iterable(item.values() if type(item) is dict else item for item in level)
+        level = [child for child in children if type(child) is dict or type(child) is list]
+        if not level:
+            return False
+    return True

@@ -147,6 +147,14 @@ def test_topic_with_50000_partitions_fits_the_budget() -> None:
     assert decoding.JsonDecoder().decode(data, decoding.MAX_DECODED_BYTES).document is not None
 
 
+@pytest.mark.parametrize(("opening", "closing"), [(b"[", b"]"), (b'{"a":', b"}")])
+@pytest.mark.parametrize(("depth", "is_decoded"), [(100, True), (101, False), (45_000, False), (200_000, False)])
+def test_deeply_nested_json_is_not_decoded(opening: bytes, closing: bytes, depth: int, is_decoded: bool) -> None:
+    data = b'{"other":[],"hostname":' + opening * (depth - 1) + b'"[["' + closing * (depth - 1) + b"}"
+    document = decoding.JsonDecoder().decode(gzip.compress(data), decoding.MAX_DECODED_BYTES).document
+    assert (document is not None) == is_decoded
+
+
 @pytest.mark.parametrize("encode", [bytes, zlib.compress], ids=["plain", "zlib"])
 def test_large_solr_state_is_analyzed(encode: Callable[[bytes], bytes]) -> None:
     data = solr_state({f"node-{number}": "active" for number in range(9_000)} | {"a": "down"})
