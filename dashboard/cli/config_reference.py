@@ -118,7 +118,7 @@ Extras that are already installed remain. In a virtual environment, use `pip ins
 
 | Extra | Required for |
 |---|---|
-| `kerberos` | SASL with GSSAPI. It is compiled, so on Debian first install `gcc`, `libkrb5-dev` and `python3-dev`. |
+| `kerberos` | SASL with GSSAPI. It is compiled, which needs Python's headers, `gcc` and Debian's `libkrb5-dev`. |
 | `postgres` | PostgreSQL |
 | `redis` | Publishing updates through Redis or Valkey |
 | `sso` | OpenID Connect |
