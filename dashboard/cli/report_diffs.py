@@ -149,7 +149,7 @@ class ReportDiffs:
             return {path: {"data": base64.b64encode(reader.read(path).data or b"")} for path in paths if path in reader}
         is_compressed = file.read(2) == b"\x1f\x8b"
         file.seek(0)
-        content = gzip.GzipFile(fileobj=file) if is_compressed else file
+        content = gzip.GzipFile(fileobj=file, mode="rb") if is_compressed else file
         sides: dict[str, Json] = {}
         with contextlib.suppress(InvalidExportError, EOFError, gzip.BadGzipFile, zlib.error):
             for item in ExportReader(iter(lambda: content.readline(MAX_LINE_BYTES + 1), b"")):

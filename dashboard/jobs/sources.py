@@ -208,7 +208,7 @@ class FileSource:
         self._file.seek(0)
         is_compressed = self._file.read(len(GZIP_MAGIC)) == GZIP_MAGIC
         self._file.seek(0)
-        lines = self._read_lines(gzip.GzipFile(fileobj=self._file) if is_compressed else self._file)
+        lines = self._read_lines(gzip.GzipFile(fileobj=self._file, mode="rb") if is_compressed else self._file)
         first_line = next(lines, b"").removeprefix(BOM_UTF8)
         blank_count = 0
         while first_line.isspace() and blank_count < MAX_LEADING_BLANK_LINES:

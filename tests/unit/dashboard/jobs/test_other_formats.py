@@ -5,6 +5,7 @@ from __future__ import annotations
 import gzip
 import io
 import json
+import tempfile
 import tracemalloc
 from typing import Any
 
@@ -182,6 +183,12 @@ async def test_small_file_cannot_exhaust_memory(text: bytes, monkeypatch: pytest
         assert tracemalloc.get_traced_memory()[1] < 3_000_000 + 6 * uncompressed_size
     finally:
         tracemalloc.stop()
+
+
+async def test_gzipped_upload_is_read_from_a_file_that_was_opened_for_writing() -> None:
+    with tempfile.TemporaryFile() as file:
+        file.write(gzip.compress(HEADER + b'{"path":"a"}\n' + TRAILER % 2))
+        assert [item.path async for item in sources.FileSource(file, acl=True).items()] == ["", "a"]
 
 
 async def test_file_is_parsed_in_bounded_batches(monkeypatch: pytest.MonkeyPatch) -> None:
