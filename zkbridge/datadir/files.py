@@ -29,6 +29,10 @@ FILE_HEADER_BYTES = 16  # Magic number, format version and database id.
 # The largest record or field that is read into memory, regardless of the length that a file declares.
 MAX_RECORD_BYTES = 64 * 1024 * 1024
 
+# An empty path in a record takes 4 bytes, and about 128 once it is parsed.
+_MAX_EXPANSION = 32
+_SMALL_RECORD_BYTES = 64 * 1024
+
 # Called with the name of the current step, the amount done, and the total. Amounts are in bytes or znodes.
 ProgressCallback = Callable[[str, int, int], None]
 
@@ -76,6 +80,16 @@ def limit_memory(step: str, limit_mb: int, margin_mb: int = 0) -> Iterator[None]
     except MemoryError as error:
         traceback.clear_frames(error.__traceback__)
         raise _build_memory_error(step, limit_mb) from None
+
+
+def require_memory_to_parse(size_bytes: int) -> None:
+    """Raise `MemoryError` if `limit_memory` has no room for the objects that so many bytes of a file can become.
+
+    Parsing until the memory runs out is not safe: if ``list.append`` cannot grow a list, CPython 3.15.1 frees the item
+    twice, and crashes later. One large allocation fails cleanly, and is cheap because its pages are never touched.
+    """
+    if size_bytes > _SMALL_RECORD_BYTES:
+        bytes(size_bytes * _MAX_EXPANSION)
 
 
 def _build_memory_error(step: str, limit_mb: int) -> DataDirectoryError:

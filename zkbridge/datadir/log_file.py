@@ -25,6 +25,7 @@ from zkbridge.datadir.files import (
     counter_of,
     epoch_of,
     ignore_progress,
+    require_memory_to_parse,
 )
 from zkbridge.model.transactions import Transaction
 from zkbridge.zookeeper.requests import MalformedReplyError
@@ -153,6 +154,7 @@ def _read_log(raw: BinaryIO, file: DataFile) -> Iterator[LogRecord | LogDamage]:
     while offset is not None:
         payload, kind, length = _read_payload(raw, offset)
         if kind is None:
+            require_memory_to_parse(length)
             try:
                 transaction, digest = parse_transaction_and_digest(payload)
             except MalformedReplyError as error:
