@@ -274,7 +274,7 @@ class DatabaseProxy:
 async def test_web_process_recovers_after_database_failover(stack: Stack, monkeypatch: pytest.MonkeyPatch) -> None:
     """Simulate a failover in which the old database host disappears without closing its connections."""
     proxy = DatabaseProxy(f"{stack.environment['DATABASE_URL'].partition('host=')[2]}/.s.PGSQL.5432")
-    async with await asyncio.start_server(proxy.handle_connection, "127.0.0.1", 0) as server:
+    with contextlib.closing(await asyncio.start_server(proxy.handle_connection, "127.0.0.1", 0)) as server:
         address = "{}:{}".format(*server.sockets[0].getsockname())
         monkeypatch.setitem(stack.environment, "DATABASE_URL", f"postgres://zooscope@{address}/postgres")
         (port,) = free_ports(1)

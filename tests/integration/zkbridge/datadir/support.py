@@ -202,6 +202,8 @@ def run_zookeeper_loader() -> Iterator[Callable[[Path], tuple[StartupOutcome, st
     """
     java = find()
     options = ["-Dzookeeper.extendedTypesEnabled=true", "-Xmx512m", "-cp", java.classpath]
+    # Only Debian's own Java looks here. Without the native library, Snappy fails differently than on a real server.
+    options.append(f"-Djava.library.path={os.pathsep.join(map(str, Path('/usr/lib').glob('*/jni')))}")
     command = [java.java, *JVM_FLAGS, *options, str(Path(__file__).with_name("LoadDatabase.java"))]
     with subprocess.Popen(
         command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True
