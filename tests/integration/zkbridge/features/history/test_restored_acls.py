@@ -200,7 +200,8 @@ def test_values_are_recorded_once_an_acl_grants_access(
             return b"6 znodes (" in preview and b"lacks the value" not in preview
 
         wait_for("the values are recorded", is_restorable, 60)
-        assert "lacks the value of 1 znode" in cli.json("rm -r /app --dry-run")["report"]["warnings"][0]
+        report = cli.json("rm -r /app --dry-run --destroy-unreadable")["report"]
+        assert "lacks the value of 1 znode" in report["warnings"][0]
         cli.text("rm -r /closed -y")
         cli.text("restore /closed -y")
         assert read_subtree(zk, "/solr/closed") == original
