@@ -186,8 +186,8 @@ def test_refused_learner_is_notified_until_the_setting_is_removed(make_ensemble:
         zooscope.cli.wait_until_recording()
         client.create("/written")
         wait_for("the warning is sent", lambda: zooscope.receiver.find("learner", "firing"), 2 * TIMEOUT_SECONDS)
-        assert b"--learner" not in zooscope.cli.run("history /written").stderr
+        assert b"To enable it" not in zooscope.cli.run("history /written").stderr
         zooscope.stop()
         zooscope.start(ZOOSCOPE_LEARNER="")
         wait_for("the warning is resolved", lambda: zooscope.receiver.find("learner", "resolved"), 2 * TIMEOUT_SECONDS)
-        assert b"--learner" in zooscope.cli.run("history /written").stderr
+        assert b'set `learner = "plain"`' in zooscope.cli.run("history /written").stderr
