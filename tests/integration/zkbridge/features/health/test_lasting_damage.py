@@ -62,12 +62,13 @@ def test_split_brain_stays_open_until_the_replicas_agree(make_ensemble: Factory,
     ensemble.plan = ensemble.plan.with_extra_server().with_extra_server()
     hosts = ",".join(get_address(ensemble, server) for server in (first, second, leader, "4", "5"))
     with monitor(hosts, receiver) as operator:
-        for server in "45":
-            ensemble.plan.write_server(int(server), ensemble.plan.specs())
-            start_with_all_members(ensemble, server)
         # If the leader restarts first, both sides begin the same epoch, and give the same zxids to different writes.
         ensemble.kill(leader)
         wait_for("the old side has a leader", ensemble.leader)
+        # During that election, the new servers could adopt the old side's vote, and there would be only one leader.
+        for server in "45":
+            ensemble.plan.write_server(int(server), ensemble.plan.specs())
+            start_with_all_members(ensemble, server)
         start_with_all_members(ensemble, leader)
         ensemble.wait_until_serving()
         assert [ensemble.mode(server) for server in "12345"].count("leader") == 2
