@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import signal
 from contextlib import AbstractContextManager
 from pathlib import Path
@@ -50,7 +51,7 @@ class Demo(ManagedService):
         return manage(self.home, *arguments, stdin=typed)
 
     def create_link(self, role: str) -> str:
-        return self._command.create_link(role)
+        return str(json.loads(self.manage("links", f"--role={role}"))[role])
 
     @property
     def run_dir(self) -> Path:
