@@ -155,8 +155,8 @@ def test_home_opens_whole(tmp_path, commit, source, database):
         site.client.create("/upgraded")
         site.wait_for_changes("/upgraded", 1)
         after = observe(site, until_ms)
-        # An upgrade takes the values away from invite links, on purpose.
-        before["links"] = {link.replace('"viewer"', '"guest"') for link in before["links"]}
+        if Release(commit).is_before("c62f61737"):  # The upgrade to 1.1.0 takes the values away from invite links.
+            before["links"] = {link.replace('"viewer"', '"guest"') for link in before["links"]}
         for name, items in before.items():
             assert items <= after[name], (name, items - after[name], after[name] - items)
         assert site.facts["problem"] in {silence["problem"] for silence in admin.get("/api/silences")["silences"]}
