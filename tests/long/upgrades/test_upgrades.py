@@ -53,7 +53,7 @@ def observe(site, until_ms):
     entries = admin.get("/api/audit", limit="200")["entries"]
     for entry in entries:
         # The log now shows a digest only with a key, also in old entries.
-        if entry["parameters"].pop("hmac" if site.release.commit == CURRENT else "sha256", None):
+        if entry["parameters"].pop("sha256" if site.release.is_before("c62f61737") else "hmac", None):
             entry["parameters"]["has_digest"] = True
         if "before" in entry["parameters"]:
             assert entry["action"] == "subtree.restore" or site.release.is_before("31c0f08d")
