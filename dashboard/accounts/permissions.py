@@ -647,7 +647,7 @@ def _query_grants(user_id: int | None, link_role: str) -> GrantSet:
     # Read restricted and unrestricted grants in one query. Separate queries could see only part of a concurrent change.
     grants = restricted.values_list("permission", "prefix", "cluster").union(unrestricted.order_by())
     grant_set = GrantSet(expand_grants(grants))
-    if link_role == AccessLink.Role.GUEST:  # Its creator was told that it shows no values, whatever guests are granted.
+    if link_role == AccessLink.Role.GUEST:  # It was created as a link without values, so the guests' grants add none.
         return grant_set.limited_to({name for name, _, _ in grant_set.grants} - PATH_SCOPED_PERMISSIONS)
     return grant_set
 

@@ -64,7 +64,7 @@ class ReportDiffs:
         self._cluster = cluster
 
     def write(self, output: TextIO) -> None:
-        """Print all diffs with ``--diff``. Otherwise values can be secrets, so print a few, and only for a person."""
+        """Print all diffs with ``--diff``. Otherwise values can be secrets, so print a few, and only to a user."""
         flags = get_flags()
         if flags.diff:
             for lines in self._format_new(self._list_rows()):

@@ -104,7 +104,7 @@ class Owner(msgspec.Struct, frozen=True):
         return [old for old in self.principals if not any(_is_same_principal(old, other) for other in new.principals)]
 
     def explain_set_aside(self, new: Owner) -> str:
-        """Return why this state cannot continue with the ``new`` settings by itself, or '' if it can."""
+        """Return why this state cannot continue with the ``new`` settings automatically, or '' if it can."""
         if self.directory_name != new.directory_name:
             return "it belongs to another cluster"
         if self.zookeeper and not self.has_same_tree(new):

@@ -29,7 +29,7 @@ CASES = [
 
 
 def omit_inviting(group):
-    """An upgrade grants the newer permission to invite to whoever manages users."""
+    """An upgrade grants the newer permission to invite to accounts that have ``users.manage``."""
     return {**group, "grants": [grant for grant in group["grants"] if grant["permission"] != "users.invite"]}
 
 
