@@ -26,8 +26,9 @@ from zkbridge.protocol.base import Ms
 from zkbridge.protocol.problems import SEVERITIES, DismissProblem, Problem
 from zkbridge.storage.records import Collection, Record, RecordStore
 
-# These count a check's pending period. If that is 30 s, a condition is flapping once its unreported occurrences add up
-# to 60 s within 5 minutes. It has then recovered only after it has been absent for 2 minutes.
+# The following limits are multiples of a check's pending period. If that period is 30 s, a condition is flapping once
+# its unreported occurrences add up to 60 s within 5 minutes. It has then recovered only after it has been absent for 2
+# minutes.
 FLAPPING_TOTAL_PERIODS = 2
 FLAPPING_WINDOW_PERIODS = 10
 FLAPPING_RECOVERY_PERIODS = 4

@@ -52,8 +52,8 @@ KEEP_FIRING_MS = 120_000
 
 INITIAL_RETRY_DELAY_SECONDS = 1.0
 MAX_RETRY_DELAY_SECONDS = 60.0
-# If 100 notifications fail, each one waits for 300 s, so that the retries do not keep a core busy. A critical alert is
-# exempt.
+# A retry waits this long for each other failing notification, so that retries do not keep a core busy. For example, it
+# waits for about 300 s if 100 notifications fail. A critical alert is exempt.
 RETRY_SECONDS_PER_NOTIFICATION = 3.0
 # After a rejected login, nothing but a test is sent for this long, because frequent attempts can lock the account.
 LOGIN_RETRY_DELAY_SECONDS = 300.0

@@ -239,7 +239,7 @@ async def test_persisting_problem_is_never_reported_as_resolved(receiver: Receiv
         await run.evaluate(problem)
         assert await run.evaluate(replace(problem, caused_by="x:1")) == []
         assert await run.evaluate(replace(problem, silence=SILENCE)) == []
-        assert await run.evaluate(problem) == [("chat", "disk", "firing")], "the end of a silence is a reminder"
+        assert await run.evaluate(problem) == [("chat", "disk", "firing")], "the alert is sent again"
         run.rules = {"disk": Rule("lag", to=("pager",))}
         assert await run.evaluate(problem) == [("pager", "disk", "firing")]
         assert await run.evaluate() == [("chat", "disk", "resolved"), ("pager", "disk", "resolved")]
