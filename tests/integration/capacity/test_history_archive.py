@@ -77,6 +77,23 @@ def test_rare_changes_outlast_noise(
     assert sum(len(row.data or b"") for row in {*archived} - {*remaining}) < 200_000
 
 
+@pytest.mark.parametrize("pattern", ["/workers/{}", "/workers/{}/state"])
+def test_rarely_written_znode_outlasts_its_busy_siblings(history, monkeypatch, pattern):
+    monkeypatch.setattr(retention, "ARCHIVE_RATIO", 0.0006)  # 600 kB, or about 3,600 versions
+    rare = pattern.format("settings")
+    for kind, data in (("created", b"good"), ("data", b"bad"), ("data", b"worse")):
+        history.write(kind, rare, data)
+        history.running_ms += 20_000
+    for _ in range(2):
+        for _ in range(40):
+            for number in range(110):
+                history.write("data", pattern.format(f"worker-{number}"), bytes(100))
+            history.running_ms += 20_000
+        history.evict()
+    assert history.list_values(rare) == [b"good", b"bad", b"worse"]
+    assert 10 < len(history.list_values(pattern.format("worker-0"))) < 40
+
+
 def test_kept_znode_keeps_its_ancestors_and_is_not_mistaken_for_a_later_one(
     history: SimulatedHistory, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -5,8 +5,10 @@ The versions' paths form a tree of patterns. Siblings with many different names 
 
 From the root down, each branch's share of the space is divided among its children with max-min fairness: small branches
 keep everything, and the others get equal parts of the rest. For example, if 90 MB are divided among /config with 10 MB,
-/locks with 500 MB and /queue with 900 MB, then /config keeps everything, and the other two get 40 MB each. A group that
-exceeds its share keeps its newest versions.
+/locks with 500 MB and /queue with 900 MB, then /config keeps everything, and the other two get 40 MB each.
+
+A group that exceeds its share keeps the last few versions of each znode first, and then the newest of the others. For
+example, /workers/settings is in one group with the heartbeats of 200 workers, but their surplus goes before its values.
 
 A large value that several versions share counts once toward each branch that uses it. It must count toward every such
 branch, because any of the others may drop its versions.
@@ -21,6 +23,9 @@ import duckdb
 
 MAX_DISTINCT_NAMES = 100
 
+# In each group, this many of a znode's newest versions take precedence over the earlier versions of any znode.
+PREFERRED_VERSIONS = 10
+
 # Only this many segments of a path are used to assign it to a branch.
 MAX_DEPTH = 12
 
@@ -28,7 +33,7 @@ MAX_DEPTH = 12
 # share. The column `branch` is a hash of the branch's pattern, and `names` has the hashes of the remaining segments.
 _CREATE_UNDECIDED = f"""
 CREATE OR REPLACE TEMP TABLE undecided AS
-SELECT id, bytes::INTEGER AS bytes, value, value_bytes, end_zxid, category, branch: 0::UBIGINT,
+SELECT id, path_hash, bytes::INTEGER AS bytes, value, value_bytes, end_zxid, category, branch: 0::UBIGINT,
     names: [(hash(name) >> 32)::UINTEGER FOR name IN string_split(path, '/')[2:{MAX_DEPTH + 1}]]
 FROM ({{candidates}})
 """
@@ -66,15 +71,19 @@ SELECT child AS branch, fair_share AS share FROM (
 INSERT INTO {{target}} SELECT id FROM children ANTI JOIN shares ON child = shares.branch;
 
 INSERT INTO {{target}} SELECT id FROM (
-    SELECT id, child, share, end_zxid,
-        bytes: bytes + if(row_number() OVER (PARTITION BY child, value ORDER BY end_zxid DESC, id) = 1, value_bytes, 0)
-    FROM children JOIN shares ON child = shares.branch WHERE len(names) = 0
+    SELECT id, child, share, is_surplus, end_zxid, bytes: bytes + if(row_number() OVER by_value = 1, value_bytes, 0)
+    FROM (
+        SELECT id, child, share, end_zxid, bytes, value, value_bytes,
+            is_surplus: row_number() OVER (PARTITION BY child, path_hash ORDER BY end_zxid DESC, id)
+                > {PREFERRED_VERSIONS}
+        FROM children JOIN shares ON child = shares.branch WHERE len(names) = 0
+    ) WINDOW by_value AS (PARTITION BY child, value ORDER BY is_surplus, end_zxid DESC, id)
 )
-WINDOW newest_first AS (PARTITION BY child ORDER BY end_zxid DESC, id ROWS UNBOUNDED PRECEDING)
-QUALIFY sum(bytes) OVER newest_first <= share * if(row_number() OVER newest_first = 1, 1, {{fill_ratio}});
+WINDOW by_precedence AS (PARTITION BY child ORDER BY is_surplus, end_zxid DESC, id ROWS UNBOUNDED PRECEDING)
+QUALIFY sum(bytes) OVER by_precedence <= share * if(row_number() OVER by_precedence = 1, 1, {{fill_ratio}});
 
 CREATE OR REPLACE TEMP TABLE undecided AS
-SELECT id, bytes, value, value_bytes, end_zxid, category, child AS branch, names[2:] AS names
+SELECT id, path_hash, bytes, value, value_bytes, end_zxid, category, child AS branch, names[2:] AS names
 FROM children SEMI JOIN shares ON child = shares.branch WHERE len(names) > 0;
 """
 
@@ -85,9 +94,9 @@ def select(
     """Insert the IDs of the versions to keep into the table ``target``.
 
     Args:
-        candidates: A query for the columns ``id``, ``path``, ``bytes``, ``category`` (a hash) and ``end_zxid``. It also
-            needs ``value``, the hash of a large value, and ``value_bytes``, that value's size. The size counts only
-            once for all versions with the same ``value``.
+        candidates: A query for the columns ``id``, ``path``, ``path_hash``, ``bytes``, ``category`` (a hash) and
+            ``end_zxid``. It also needs ``value``, the hash of a large value, and ``value_bytes``, that value's size.
+            The size counts only once for all versions with the same ``value``.
         fill_ratio: The fraction of its share to which a group is cut if it exceeds that share.
     """
     database.execute(_CREATE_UNDECIDED.format(candidates=candidates))
