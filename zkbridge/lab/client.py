@@ -9,7 +9,7 @@ import logging
 import time
 from collections.abc import Callable, Iterable
 from pathlib import Path
-from typing import IO
+from typing import IO, Literal
 
 import msgspec
 import psutil
@@ -184,13 +184,13 @@ class BridgeLab:
         finally:
             writer.close()
 
-    def lock_scenarios(self) -> IO[bytes] | None:
-        """Acquire the lock that a bridge holds while it runs a scenario.
+    def lock(self, activity: Literal["scenario", "workload"]) -> IO[bytes] | None:
+        """Acquire the lock that a bridge holds while it runs a scenario, or while it creates a workload's tasks.
 
         Returns:
             The open lock file, or None if another bridge holds the lock. Close the file to release the lock.
         """
-        lock = Path(self._records_path).with_name("scenario.lock").open("ab")
+        lock = Path(self._records_path).with_name(f"{activity}.lock").open("ab")
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except OSError:

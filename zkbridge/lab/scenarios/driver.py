@@ -62,8 +62,8 @@ class ScenarioContext(msgspec.Struct, frozen=True):
         session: Creates a ZooKeeper session without starting it.
         tick_ms: The tickTime of the lab's servers.
         write_record: Appends to the process log, or raises `OSError`.
-        lock: Acquires the scenario lock (see `zkbridge.lab.client.BridgeLab.lock_scenarios`), and then reads the
-            pending records of the process log.
+        lock: Acquires the scenario lock (see `zkbridge.lab.client.BridgeLab.lock`), and then reads the pending
+            records of the process log.
         drop_connection: Drops the connection of a traced client, given its session ID.
         initial_state: The numbers of servers and nodes with which the demo started.
     """

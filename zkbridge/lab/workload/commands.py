@@ -11,7 +11,9 @@ import asyncio
 import logging
 import time
 import uuid
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from io import BytesIO
+from typing import IO
 
 import msgspec
 
@@ -85,9 +87,17 @@ class WorkloadCommands:
 
     Args:
         guarded: If True, the workload's znodes are created with a read-only ACL instead of the open ACL.
+        lock_creation: Acquires a lock that all bridges of the lab share (see `zkbridge.lab.client.BridgeLab.lock`).
     """
 
-    def __init__(self, client: CommandClient, guarded: bool = False, hidden: PathFilter = NO_FILTER) -> None:
+    def __init__(
+        self,
+        client: CommandClient,
+        guarded: bool = False,
+        hidden: PathFilter = NO_FILTER,
+        lock_creation: Callable[[], IO[bytes] | None] = BytesIO,
+    ) -> None:
+        self._lock_creation = lock_creation
         self._is_hidden = any(hidden.hides(path) or hidden.redacts(path) for path in WORKLOAD_ROOTS)
         self._client = client
         self._acl = READ_ONLY_ACL if guarded else OPEN_ACL
@@ -184,7 +194,7 @@ class WorkloadCommands:
             self._spec_written.clear()
             try:
                 delay_seconds = await self.step()
-            except (CommandError, ZooKeeperError, TimeoutError) as error:
+            except (CommandError, ZooKeeperError, OSError) as error:
                 logger.debug("Cannot create tasks: %s", error)
                 delay_seconds = RETRY_DELAY_SECONDS
             if delay_seconds is not None:
@@ -197,6 +207,14 @@ class WorkloadCommands:
 
         Return the number of seconds until the next step, or None if there are no more tasks to create.
         """
+        # Creating a child does not change its parent's version, so ZooKeeper cannot reject a stale count. Without the
+        # lock, two bridges could both read that 0 of 6 tasks exist, and create 12.
+        if (lock := self._lock_creation()) is None:
+            return STEP_INTERVAL_SECONDS
+        with lock:
+            return await self._create_due_tasks()
+
+    async def _create_due_tasks(self) -> float | None:
         # Sync first: a lagging server would report too few tasks, especially right after the bridge reconnects.
         roots = await self._read_roots(Sync(self._absolute(TASKS_PATH)))
         spec = roots.spec

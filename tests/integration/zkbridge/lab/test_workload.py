@@ -26,6 +26,8 @@ from tests.support.ensemble import RunningEnsemble
 from tests.support.exactly_once import find_violations
 from tests.support.mirror_harness import running_mirror
 from tests.support.workload_lab import WorkloadLab, workload_lab
+from zkbridge.lab.client import BridgeLab
+from zkbridge.lab.description import LabDescription
 from zkbridge.lab.workload.commands import WorkloadCommands
 from zkbridge.lab.workload.model import (
     ASSIGN_PATH,
@@ -219,6 +221,21 @@ async def test_concurrent_starts_do_not_delete_each_others_tasks(ensemble: Runni
             await mirrored.wait_until("all tasks are created", lambda: len(mirrored.tree.names(TASKS_PATH)) == 300)
         finally:
             creation_task.cancel()
+
+
+async def test_two_bridges_create_each_task_once(ensemble, tmp_path):
+    description = LabDescription("lab", 2_000, ensemble.hosts, (), str(tmp_path / "records.jsonl"), "")
+    async with running_mirror(ensemble.hosts) as mirrored:
+        await mirrored.wait_until_live()
+        command_client = CommandClient(mirrored.session, lambda: Status("live", 0, "tested", 1), lambda: 0.0)
+        with contextlib.closing(BridgeLab(description, lambda hosts: None)) as lab:
+            bridges = [WorkloadCommands(command_client, lock_creation=lambda: lab.lock("workload")) for _ in range(2)]
+            await bridges[0].start(StartWorkload(tasks=6))
+            await asyncio.gather(*(bridge.step() for bridge in bridges))
+            assert [await bridge.step() for bridge in bridges] == [None, None]
+    with ensemble.client() as client:
+        client.sync(TASKS_PATH)
+        assert len(client.get_children(TASKS_PATH)) == 6
 
 
 # Fencing of deposed leaders and workers
