@@ -132,12 +132,22 @@ def _write_context(api: Api, dry_run: Json) -> None:
     note(f"To choose another point: {format_command(api, dry_run, before='', list_bursts=True)}")
 
 
+def _may_choose_another_point() -> bool:
+    """A script has made its choice if it applies the plan, or names the point and does not ask for the details."""
+    if can_ask():
+        return True
+    flags, arguments = get_flags(), click.get_current_context().params
+    if flags.yes and not flags.dry_run:
+        return False
+    return flags.diff or not any(arguments.get(name) for name in ("at", "before", "job_id"))
+
+
 def write_alternatives(api: Api, dry_run: Json, *, with_context: bool = True) -> None:
     """Print the other restore points and the choices that a restore's dry run offers. Other dry runs have none."""
     report = dry_run.get("report", {})
     if "bursts" in report or "next_bursts" in report:
         _write_bursts(api, dry_run)
-    if "context" in report and with_context:
+    if "context" in report and with_context and _may_choose_another_point():
         _write_context(api, dry_run)
     if burst := report.get("restore_point", {}).get("burst"):
         note(f"Warning: These changes happened just before that time, and will not be undone: {format_burst(burst)}.")

@@ -153,7 +153,7 @@ def undo(cli: Client, root: str, row: str) -> None:
     if row:
         listing = run(f"{command} --dry-run")
         (command,) = re.findall(rf"(?m)^1\. .*\): {row}(?:, by .*)?\n.*\n.*?zooscope (.*)", listing)
-    review = run(f"{command} --dry-run")
+    review = run(f"{command} --dry-run --diff")
     if line := re.search(rf"stay:\n.* writes? to {root}/config/db +(--before \S+)", review):
         command = f"restore {root} {line[1]}"
         review = run(f"{command} --dry-run")

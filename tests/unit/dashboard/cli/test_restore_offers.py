@@ -80,3 +80,24 @@ def test_terminal_prints_the_context_once_and_omits_the_znodes_that_were_left_ou
     assert ("/app/beat" in after) == diff
     assert after.index("/app/config") < after.index("/app/new")
     assert [text.count("the minute before") for text in (before, after)] == [1, 0]
+
+
+@pytest.mark.parametrize(
+    ("flags", "before", "is_offered"),
+    [
+        (options.Flags(dry_run=True), None, True),
+        (options.Flags(dry_run=True), "9-0", False),
+        (options.Flags(dry_run=True, diff=True), "9-0", True),
+        (options.Flags(yes=True), None, False),
+        (options.Flags(yes=True, diff=True), "9-0", False),
+    ],
+)
+def test_script_is_offered_other_points_only_until_it_has_chosen(
+    capsys: pytest.CaptureFixture[str], flags: options.Flags, before: str | None, is_offered: bool
+) -> None:
+    report = {"restore_point": {"at": 0}, "context": {"groups": [], "omissions": []}}
+    dry_run = {"parameters": {"path": "/app", "before": "9-0", "exclude": [], "acl": True}, "report": report}
+    with click.Context(click.Command("restore"), obj=flags) as context:
+        context.params["before"] = before
+        restore_offers.write_alternatives(SimpleNamespace(cluster=""), dry_run)
+    assert ("--list-bursts" in capsys.readouterr().err) == is_offered
