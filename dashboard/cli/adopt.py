@@ -37,14 +37,22 @@ lazy from zkbridge.protocol.calls import READ
 @click.argument("key", default="")
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
 @click.option(
-    "--data-dir", "history_root", type=flags.PATH, metavar="DIR", help="The --data-dir of the bridges on this host."
+    "--data-dir",
+    "history_root",
+    type=flags.PATH,
+    metavar="DIR",
+    help="Look for the directories here, if you run 'zooscope bridge' with this option.",
 )
 @flags.cluster
 def adopt(directory: str, key: str, yes: bool, history_root: Path | None) -> None:
-    """Give the history and the rules in DIRECTORY to the cluster KEY, from its next start.
+    """Get a cluster's history and alert rules back after its name or its servers have changed.
 
-    It first shows what the cluster's settings would erase, and who would gain access. Zooscope can keep running.
-    Without arguments, it lists the directories. The cluster is one of the last 'serve', unless options describe it.
+    Zooscope stores them in one directory for each cluster, and starts a new directory if it does not recognize a
+    cluster. Run this command without arguments to list the directories. Then name the old DIRECTORY, and the KEY of
+    the cluster that should use it: the name in its URL, as in /c/KEY/.
+
+    The command shows what the cluster's settings would erase and who would gain access, and then asks. It takes effect
+    when Zooscope next starts. It knows the clusters of the last 'serve'. For others, add --config or --zookeeper.
     """
     environ = flags.get_environment()
     startup.check_layout(environ, may_upgrade=False)

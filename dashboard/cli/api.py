@@ -22,6 +22,7 @@ from dashboard.paths import get_home, get_selected_state_dir
 from zkbridge.common.abbreviation import escape_invisible
 from zkbridge.common.cluster_names import ClusterChoiceError, resolve_name
 from zkbridge.launcher import run_dir
+lazy from dashboard.cli import error_wording
 
 Json = dict[str, Any]
 
@@ -210,7 +211,7 @@ class Api:
         try:
             response = self._pool.request(method, url, headers=headers, preload_content=False, **content)
             if response.status >= 300:
-                failure = self._parse_error(response)
+                failure = self._parse_error(response, query | parameters)
                 if parameters.get("allow_stale") is False and failure.code in OUTAGE_CODES and _offers_stale_option():
                     raise ApiError(failure.code, failure.message, "To use the last known state, add --allow-stale.")
                 raise failure
@@ -225,15 +226,15 @@ class Api:
             message = f"No response from {self.url}{self._route}: {cause.__cause__ or cause}."
             raise ApiError("unknown", message, hint) from None
 
-    def _parse_error(self, response: urllib3.BaseHTTPResponse) -> ApiError:
+    def _parse_error(self, response: urllib3.BaseHTTPResponse, request: Json) -> ApiError:
         try:
             problem = msgspec.json.decode(response.data)["problem"]
         except ValueError, KeyError, TypeError:
             return self._unexpected(response)
-        hint = problem.get("hint", "")
+        message, hint = error_wording.name_commands(problem["message"], problem.get("hint", ""))
         if problem["code"] == "not-authenticated" and self._connection.is_local:
             hint = "Run 'zooscope links' to renew the token on this machine."
-        return ApiError(problem["code"], problem["message"], hint)
+        return ApiError(problem["code"], error_wording.name_path(problem["code"], message, request), hint)
 
     def _unexpected(self, response: urllib3.BaseHTTPResponse) -> ApiError:
         message = f"{self.url} did not answer like Zooscope's API{self._route} (HTTP {response.status})."

@@ -17,6 +17,7 @@ from dashboard.cli.directory_writer import Change, DirectoryWriter
 from dashboard.cli.options import Znode
 from dashboard.cli.output import Table, confirm, diff_values, is_json, note, warn_if_stale, write, write_result
 from dashboard.cli.reporting import Progress
+from dashboard.cli.terminal import style_diff
 from dashboard.jobs.formats.ignore_file import IGNORE_FILE
 from dashboard.jobs.formats.zip_file import DATA_FILE, OMITTED_FILE, InvalidZipError, ZipReader, list_private_files
 from dashboard.jobs.subtree import join_path, parent_of, relative_path
@@ -189,11 +190,11 @@ def _write_plan(source: Znode, target: Path, writer: DirectoryWriter, changes: l
             return []
         old_label = "/dev/null" if change.status == "create" else target / change.name
         new_label = "/dev/null" if change.status == "delete" else path
-        return [f"--- {old_label}", f"+++ {new_label}", *diff_values(api, path, old, new).split("\n")]
+        return [*report_diffs.format_headers(old_label, new_label), *diff_values(api, path, old, new).split("\n")]
 
     if flags.diff:
         for lines in filter(None, (format_diff(change) for change in changes if change.status != "extra")):
-            write(*lines, file=output)
+            write(*style_diff(lines), file=output)
     elif report_diffs.shows_preview(output):
         overwrites = [change for change in changes if change.status == "overwrite"]
         report_diffs.write_preview(map(format_diff, overwrites[: report_diffs.MAX_VALUES]), len(overwrites), output)

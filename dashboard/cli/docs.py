@@ -1,12 +1,15 @@
 """``zooscope docs``: print the documentation. Messages refer to this command, because an installation has no clone."""
 
 import re
+import sys
 from pathlib import Path
 
 import click
 
-from dashboard.cli.reporting import format_examples
+from dashboard.cli import terminal
+from dashboard.cli.reporting import format_examples, get_report_width
 from dashboard.paths import BASE_DIR, IS_CHECKOUT, PACKAGE_DIR
+lazy from dashboard.cli import terminal_markdown
 
 _ROOT = BASE_DIR if IS_CHECKOUT else PACKAGE_DIR
 _FILE_PATTERNS = ("docs/*.md", "docs/*/*.md", "deploy/*.*")
@@ -22,9 +25,16 @@ def _complete_page(context: click.Context, _: click.Parameter, incomplete: str) 
 @click.argument("page", required=False, shell_complete=_complete_page)
 @click.argument("section", required=False)
 def docs(page: str | None, section: str | None) -> None:
-    """Print a page of the documentation as Markdown, or one section of it. Without arguments, list the pages."""
+    """Show a page of the documentation, or one section of it. Without arguments, list the pages.
+
+    A pipe or a file receives the Markdown source.
+    """
     if page:
-        click.echo_via_pager(read_page(page, section).rstrip())
+        text = read_page(page, section).rstrip()
+        is_markdown = any(file.suffix == ".md" and page in (file.name, file.stem) for file in _list_files())
+        if is_markdown and sys.stdout.isatty():
+            text = terminal_markdown.render(text, get_report_width(), has_colors=terminal.has_colors(sys.stdout))
+        click.echo(text)
         return
     for file in _list_files():
         heading = _HEADING_OR_CODE.search(file.read_text("utf-8")) if file.suffix == ".md" else None

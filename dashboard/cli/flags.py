@@ -142,7 +142,7 @@ cluster_name = click.option(
     "name",
     default="",
     metavar="NAME",
-    help="Cluster of the file or the form.  [env var: ZOOSCOPE_CLUSTER]",
+    help="Name of the cluster, if several are configured.  [env var: ZOOSCOPE_CLUSTER]",
 )
 zookeeper = setting("--zookeeper", "HOSTS", "Connect string: host:port,host:port[/chroot].")
 preview_bytes = setting(

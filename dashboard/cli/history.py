@@ -23,6 +23,7 @@ from dashboard.cli.output import (
     write_json,
 )
 from dashboard.cli.restore_offers import format_undo
+from dashboard.cli.terminal import style_diff
 from zkbridge.model.text import format_count
 from zkbridge.protocol.events import MAX_EVENTS_PER_PAGE, EventKind
 from zkbridge.protocol.history import MAX_CHANGES_PER_PAGE
@@ -111,7 +112,7 @@ def history(
             for change, line in zip(changes, table.format(map(_format_change, changes)), strict=True):
                 print(line, flush=True)
                 if change["diff"]:
-                    write(*change["diff"].split("\n"))
+                    write(*style_diff(change["diff"].split("\n")))
         else:
             table.write(map(_format_change, changes))
         undoable = [change["job"] for change in changes if change["can_undo"]]

@@ -11,6 +11,7 @@ from functools import partial
 from typing import BinaryIO, TextIO
 
 import click
+from click.shell_completion import CompletionItem
 
 from dashboard.cli import downloads, job_questions, options, restore_offers
 from dashboard.cli.api import CLUSTER_URL_SUFFIX, Api, ApiError, Json
@@ -36,9 +37,8 @@ from dashboard.cli.transfer_options import exclude_options, include_changed_opti
 from dashboard.core.cli_command import LOCAL_CLI_COMMAND
 from dashboard.core.job_kinds import DELETION_KINDS
 from dashboard.jobs.interruption import format_interruption_hint
-from zkbridge.common.abbreviation import abbreviate
 from zkbridge.model.text import sanitize_name
-lazy from dashboard.cli import directories, local_files
+lazy from dashboard.cli import directories, error_wording, local_files
 lazy from dashboard.jobs.formats.zip_file import starts_like_zip
 
 # A job is polled after a fifth of the time that it has taken so far, within these limits.
@@ -46,7 +46,6 @@ MIN_POLL_INTERVAL_SECONDS = 0.02
 MAX_POLL_INTERVAL_SECONDS = 0.2
 MAX_PROGRESS_CHARS = 79
 MAX_JOBS_PER_PAGE = 100
-MAX_LISTED_RESULT_CHARS = 60
 
 # How often a dry run is repeated because another job has changed its subtree and ended meanwhile.
 MAX_NEW_PLANS = 3
@@ -142,7 +141,10 @@ def format_result(job: Json) -> list[str]:
     message = job["message"]
     if message and problem:  # A job whose process was killed still has its progress message, which has no period.
         message = f"{message.removesuffix('.')}."
-    lines = [*job.get("sentences", [message]), problem.get("message"), problem.get("hint")]
+    reason = problem.get("message")
+    if problem.get("code") == "no-znode":  # The job's own path is its source.
+        reason = error_wording.name_path(problem["code"], reason, {"path": job["path"]})
+    lines = [*job.get("sentences", [message]), reason, problem.get("hint")]
     return [format_local(line) for line in lines if line]
 
 
@@ -382,9 +384,24 @@ def list_jobs(only_changes: bool | None, limit: int) -> None:
 
 
 def _format_last_cells(job: Json) -> tuple[str, str]:
-    """A terminal shows the message before a shortened result. Scripts get the whole result, and then the message."""
+    """A terminal shows the result last, where it can wrap. Scripts get the result, and then the message."""
     result, message = " ".join(format_result(job)), job["parameters"].get("message", "")
-    return (message, abbreviate(result, MAX_LISTED_RESULT_CHARS)) if sys.stdout.isatty() else (result, message)
+    return (message, result) if sys.stdout.isatty() else (result, message)
+
+
+def _complete_job_id(context: click.Context, _: click.Parameter, incomplete: str) -> list[CompletionItem]:
+    """Offer the recent dry runs to ``apply``, and the recent jobs that wrote to ``undo``."""
+    wants_dry_runs = context.info_name == "apply"
+    try:
+        api = Api(options.get_flags(context).cluster)
+        recent_jobs = api.get("/jobs", only_changes=not wants_dry_runs, limit=MAX_JOBS_PER_PAGE)["jobs"]
+    except click.ClickException:
+        return []
+    return [
+        CompletionItem(job["id"], help=sanitize_name(f"{job['kind']} {job['path']}", MAX_PROGRESS_CHARS))
+        for job in recent_jobs
+        if job["id"].startswith(incomplete) and bool(job["parameters"].get("dry_run")) == wants_dry_runs
+    ]
 
 
 def _check_job_id(context: click.Context, _: click.Parameter, job_id: str) -> str:
@@ -401,7 +418,7 @@ def _check_job_id(context: click.Context, _: click.Parameter, job_id: str) -> st
     diffs=True,
     records_acls=True,
 )
-@click.argument("job_id", metavar="ID", callback=_check_job_id)
+@click.argument("job_id", metavar="ID", callback=_check_job_id, shell_complete=_complete_job_id)
 @click.option(
     "--file",
     "name",
@@ -450,7 +467,7 @@ def apply_job(job_id: str, name: str | None) -> None:
 @options.command(
     "zooscope jobs undo 0b7e6c1a-52d4-4f0e-9a43-6f1d2c8e7b90", name="undo", writes=True, diffs=True, records_acls=True
 )
-@click.argument("job_id", metavar="ID", callback=_check_job_id)
+@click.argument("job_id", metavar="ID", callback=_check_job_id, shell_complete=_complete_job_id)
 @include_changed_option
 @exclude_options
 @transfer_options
@@ -489,7 +506,11 @@ jobs = click.Group(
 @options.since
 @options.until
 @click.option("--acl/--no-acl", default=True, help="Compare ACLs too (the default).")
-@click.option("--allow-invalid", is_flag=True, help="Do not exit with 2 for a file that would break a valid value.")
+@click.option(
+    "--allow-invalid",
+    is_flag=True,
+    help="Do not fail if a file has broken JSON, XML or YAML where the znode's value is valid.",
+)
 def diff(
     left: Znode, right: Znode | LocalFile | None, since: int | None, until: int | None, acl: bool, allow_invalid: bool
 ) -> int:

@@ -1,20 +1,23 @@
 """The tree of all commands, and the exit statuses of their outcomes."""
 
+import contextlib
 import io
 import os
 import pkgutil
+import re
 import signal
 import sys
 import traceback
 from typing import cast
 
 import click
-from click.shell_completion import CompletionItem, get_completion_class
+from click.shell_completion import CompletionItem, add_completion_class, get_completion_class
 
+from dashboard.cli import terminal
 from dashboard.cli.reporting import EXIT_ERROR, EXIT_INTERRUPTED, escape, format_examples
 from dashboard.imports import loading_modules
 from dashboard.paths import get_version
-lazy from dashboard.cli import variables
+lazy from dashboard.cli import bash_completion, habits, pager, variables
 lazy from zkbridge.common.clusters import ConfigError
 
 # Each command's name, its "module:function" in this package, and its summary, by section of the help.
@@ -56,7 +59,7 @@ SECTIONS = {
         ("links", "links:links", "Print new login and invite links."),
         ("users", "users:manage_users", "Manage users, roles, permissions and API tokens."),
         ("audit", "audit:audit", "Show or prune the audit log."),
-        ("adopt", "adopt:adopt", "Give a stored history to a cluster, such as after a change of its key."),
+        ("adopt", "adopt:adopt", "Get a cluster's history back after its name or its servers have changed."),
     ],
     "Run under a service manager, instead of serve": [
         ("migrate", "migrate:migrate", "Create or upgrade the database, and upgrade the history."),
@@ -71,6 +74,12 @@ SECTIONS = {
 }
 SUMMARIES = {name: summary for section in SECTIONS.values() for name, _, summary in section}
 _FUNCTIONS = {name: function for section in SECTIONS.values() for name, function, _ in section}
+
+# The commands whose result can go to a pager. Once it has begun, they neither wait nor ask, except with --follow.
+PAGED_COMMANDS = (
+    *("status", "silence list", "ls", "tree", "get", "find", "events", "history", "diff", "jobs list"),
+    *("doctor", "datadir check", "users list", "audit", "help", "docs"),
+)
 
 
 class LazyGroup(click.Group):
@@ -153,10 +162,18 @@ def show_help(names: tuple[str, ...]) -> None:
 @click.command(epilog=format_examples("source <(zooscope completion bash)"))
 @click.argument("shell", type=click.Choice(["bash", "zsh", "fish"]))
 def completion(shell: str) -> None:
-    """Print a script that completes commands, options, files and znode paths."""
+    """Print a script that completes commands, options, files, znode paths, job IDs, applications and users."""
     completer = get_completion_class(shell)
     assert completer is not None
     print(completer(zooscope, {}, "zooscope", "_ZOOSCOPE_COMPLETE").source())
+
+
+def is_paged(arguments: list[str]) -> bool:
+    """Return whether a command line only prints a result or a help text. It has not been parsed yet."""
+    if re.fullmatch(r"([a-z]+ ){0,2}(-h|--help)", " ".join(arguments)):
+        return True
+    may_follow = any(re.fullmatch(r"--follow|-[a-zA-Z]*f[a-zA-Z]*", argument) for argument in arguments)
+    return not may_follow and any(" ".join(arguments[:count]) in PAGED_COMMANDS for count in (1, 2))
 
 
 def run(command: click.Command, arguments: list[str]) -> int:
@@ -164,10 +181,14 @@ def run(command: click.Command, arguments: list[str]) -> int:
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors="backslashreplace")
     if "_ZOOSCOPE_COMPLETE" in os.environ:
+        add_completion_class(bash_completion.ColonAwareBashComplete)
         zooscope.main(prog_name="zooscope")
     # Click's own handling would exit with 1 after most failures. That status means "unhealthy" or "different" here.
     try:
-        with command.make_context("zooscope", arguments) as context:
+        with (
+            pager.page() if sys.stdout.isatty() and is_paged(arguments) else contextlib.nullcontext(),
+            command.make_context("zooscope", arguments) as context,
+        ):
             exit_status = command.invoke(context) or 0
         sys.stdout.flush()
         return int(exit_status)
@@ -176,7 +197,8 @@ def run(command: click.Command, arguments: list[str]) -> int:
     except KeyboardInterrupt, click.Abort:
         return EXIT_INTERRUPTED
     except click.UsageError as error:
-        error.show()
+        habits.advise(error).show(text := io.StringIO())
+        _print_with_error(text.getvalue())
     except click.ClickException as error:
         _print_error(error.format_message())
     except OSError as error:
@@ -202,4 +224,9 @@ def _describe_invalid_argument(error: Exception, arguments: list[str]) -> str:
 
 
 def _print_error(message: str) -> None:
-    print(f"Error: {escape(message)}", file=sys.stderr)
+    _print_with_error(f"Error: {message}\n")
+
+
+def _print_with_error(text: str) -> None:
+    style = terminal.ERROR if terminal.has_colors(sys.stderr) else ""
+    print(terminal.paint(escape(text), style, "Error:"), end="", file=sys.stderr)

@@ -17,16 +17,19 @@ from click.shell_completion import CompletionItem
 
 from dashboard.cli.api import Api
 from dashboard.cli.reporting import format_examples
+lazy from dashboard.cli.times import parse_point_in_time
 
 CLUSTER_VARIABLE = "ZOOSCOPE_CLUSTER"
 
 # The limit of `dashboard.api.schemas.WriteMessage`.
 MAX_MESSAGE_CHARS = 500
 
+TIME_EXAMPLES = "2h, 14:05, 'yesterday 22:00', '3 Mar 22:00' or 2026-01-31T14:05:00Z"
+
 UNIT_SECONDS = {"s": 1, "m": 60, "h": 3600, "d": 86_400, "w": 604_800}
 
 # Shells insert a completion without quoting it, so other names are not offered.
-_SHELL_SAFE = re.compile(r"[\w/.,:=@%+-]*")
+SHELL_SAFE = re.compile(r"[\w/.,:=@%+-]*")
 
 
 def parse_duration(text: str) -> int:
@@ -36,18 +39,22 @@ def parse_duration(text: str) -> int:
     return sum(int(number) * UNIT_SECONDS[unit] for number, unit in re.findall(r"(\d+)(\D)", text))
 
 
-def parse_time(text: str) -> int:
-    """Convert an age, a time of today or an ISO 8601 time to Unix ms, or raise `ValueError`."""
+def parse_time(text: str, *, may_be_yesterday: bool = False) -> int:
+    """Convert an age or a point in time to Unix ms, or raise `ValueError`."""
     with contextlib.suppress(ValueError):
         return max(0, round((time.time() - parse_duration(text)) * 1000))
-    today = f"{time.strftime('%Y-%m-%d')} " if re.match(r"\d\d:", text) else ""
     try:
-        seconds = datetime.fromisoformat(today + text).timestamp()
-    except ValueError:
-        raise ValueError(f"{text!r} is not a time such as 2h, 14:05 or 2026-01-31T14:05:00Z.") from None
+        seconds = parse_point_in_time(text, datetime.now(), may_be_yesterday=may_be_yesterday).timestamp()  # noqa: DTZ005
+    except ValueError, OverflowError:
+        raise ValueError(f"{text!r} is not a time such as {TIME_EXAMPLES}.") from None
     if not 0 <= seconds <= time.time():
-        raise ValueError(f"{text!r} is in the future, or before 1970.")
+        raise ValueError(f"{text!r} is in the future, or before 1970. To name a day, write 'yesterday 22:00'.")
     return round(seconds * 1000)
+
+
+def _parse_start(text: str) -> int:
+    """Only a start can mean yesterday. With --at, a time that is one minute off would restore a whole day."""
+    return parse_time(text, may_be_yesterday=True)
 
 
 @dataclass
@@ -122,7 +129,9 @@ def command(
         # The options are eager, because `Location` needs them.
         flag = partial(click.option, is_eager=True, expose_value=False, callback=store)
         if diffs:
-            summary = "Show the diff of every listed znode, also in a pipe. A terminal shows the first ten anyway."
+            summary = (
+                "Show how the value of every listed znode differs. By default, a terminal shows ten, and a pipe none."
+            )
             flag("--diff", is_flag=True, help=summary)(declared)
         if writes:
             flag("--dry-run", is_flag=True, help="Only show what would change.")(declared)
@@ -130,13 +139,22 @@ def command(
             summary = "Why you make the change, in up to 500 characters. The history and the audit log show it."
             flag("-m", "--message", metavar="TEXT", help=summary)(declared)
         if records_acls:
-            summary = "In an emergency, do not first record the old ACLs. A restore may then lack some."
+            summary = (
+                "Save time in an emergency: do not read the current ACLs into the history before the change. A later "
+                "restore may then be unable to bring some ACLs back."
+            )
             flag("--skip-acl-recording", is_flag=True, help=summary)(declared)
         if reads_stale:
-            summary = "During an outage, use the last known state. A terminal does anyway, unless it replaces a file."
+            summary = (
+                "If ZooKeeper is unavailable, use the tree as Zooscope last saw it, instead of failing. This is the "
+                "default if the output goes to a terminal, unless the command would replace a file."
+            )
             flag("--allow-stale", is_flag=True, help=summary)(declared)
         if lists:
-            flag("--list-all", is_flag=True, help="In on-demand mode, list even more than 100,000 children.")(declared)
+            summary = (
+                "If Zooscope runs with --on-demand, also list a znode with over 100,000 children, which loads a server."
+            )
+            flag("--list-all", is_flag=True, help=summary)(declared)
         flag(
             "--cluster",
             envvar=CLUSTER_VARIABLE,
@@ -212,8 +230,10 @@ class Location(click.ParamType[Znode | LocalFile]):
         return Znode(match[1] or get_flags(ctx).cluster, "/" if path in ("/", "/.") else path.removesuffix("/"))
 
     def shell_complete(self, ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
+        if self._allows_file and incomplete.startswith("file:"):
+            return [CompletionItem(f"file:{name}") for name in _complete_file(incomplete.removeprefix("file:"))]
         parent, _, prefix = incomplete.rpartition("/")
-        if not _SHELL_SAFE.fullmatch(incomplete):
+        if not SHELL_SAFE.fullmatch(incomplete):
             return []
         try:
             cluster, path = cast(Znode, Location().convert(f"{parent}/", param, ctx))
@@ -224,9 +244,25 @@ class Location(click.ParamType[Znode | LocalFile]):
         return [
             CompletionItem(f"{parent}/{znode['path'].rpartition('/')[2]}{suffix}")
             for znode in znodes
-            if znode["path"] != path and _SHELL_SAFE.fullmatch(znode["path"])
+            if znode["path"] != path and SHELL_SAFE.fullmatch(znode["path"])
             for suffix in (("", "/") if znode["children"] else ("",))
         ]
+
+
+def _complete_file(incomplete: str) -> list[str]:
+    """A shell cannot complete a file's name after the prefix ``file:`` by itself."""
+    directory, slash, prefix = incomplete.rpartition("/")
+    try:
+        entries = sorted(LocalFile(directory + slash or ".").path.iterdir())
+    except OSError:
+        return []
+    return [
+        f"{directory}{slash}{entry.name}{suffix}"
+        for entry in entries
+        if entry.name.startswith(prefix) and (prefix or not entry.name.startswith("."))
+        if SHELL_SAFE.fullmatch(directory.removeprefix("~") + entry.name)
+        for suffix in (("", "/") if os.path.isdir(entry) else ("",))
+    ]
 
 
 def _explain_final_slash(destination: str, source: object) -> str:
@@ -238,11 +274,15 @@ def _explain_final_slash(destination: str, source: object) -> str:
 
 
 znode = click.argument("znode", type=Location(), metavar="PATH")
-at = click.option("--at", type=parse_time, metavar="TIME", help="Use the state at this time, such as 2h or 14:05.")
-since = click.option("--since", type=parse_time, metavar="TIME", help="Start at this time, such as 2h or 14:05.")
-until = click.option("--until", type=parse_time, metavar="TIME", help="End at this time.")
-name = click.option("--name", "pattern", metavar="GLOB", help="Select znodes whose whole name matches.")
-syntax = click.option("--regex", "syntax", flag_value="regex", help="Patterns are regular expressions (RE2).")
+at = click.option("--at", type=parse_time, metavar="TIME", help=f"Use the state at a past time: {TIME_EXAMPLES}.")
+since = click.option("--since", type=_parse_start, metavar="TIME", help=f"Start at a past time: {TIME_EXAMPLES}.")
+until = click.option("--until", type=parse_time, metavar="TIME", help="End at a past time, written as for --since.")
+name = click.option(
+    "--name", "pattern", metavar="GLOB", help="Select znodes whose whole name matches, such as 'task-*'."
+)
+syntax = click.option(
+    "--regex", "syntax", flag_value="regex", help="Read the filters' patterns as regular expressions (RE2)."
+)
 older_than = click.option(
     "--older-than",
     "older_than_seconds",

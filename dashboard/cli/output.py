@@ -15,15 +15,17 @@ from typing import TextIO
 
 import click
 
+from dashboard.cli import terminal
 from dashboard.cli.api import CLUSTER_URL_SUFFIX, Api, ApiError, Json
 from dashboard.cli.options import Znode, get_flags
-from dashboard.cli.reporting import escape
+from dashboard.cli.reporting import escape, format_line
 from dashboard.decoding.declarations import decode_stored
 from zkbridge.common.abbreviation import escape_invisible
 from zkbridge.common.cluster_names import format_choices
 from zkbridge.model.text import format_count
 from zkbridge.protocol.prefixes import covers
 from zkbridge.protocol.timed_text import TimedText, format_text
+lazy from dashboard.cli.terminal_table import TerminalTable
 
 # A longer cell is printed in full, but does not widen its column.
 MAX_COLUMN_CHARS = 100
@@ -43,11 +45,14 @@ Row = Sequence[object]
 
 def write(*lines: str, file: TextIO | None = None) -> None:
     """Print each argument as one line. A newline in it is escaped, so that quoted text cannot forge a line."""
-    print("\n".join(escape(line).replace("\n", r"\x0a") for line in lines), file=file or sys.stdout, flush=True)
+    file = file or sys.stdout
+    has_colors = terminal.has_colors(file)
+    print("\n".join(format_line(line, has_colors=has_colors) for line in lines), file=file, flush=True)
 
 
 def note(*lines: str) -> None:
-    write(*lines, file=sys.stderr)
+    styled = (terminal.Styled(line, terminal.WARNING, "Warning:") if line[:8] == "Warning:" else line for line in lines)
+    write(*styled, file=sys.stderr)
 
 
 def write_json(value: object, *, indent: int | None = 2) -> None:
@@ -68,15 +73,24 @@ def write_result(result: Json, *lines: str) -> None:
 class Table:
     """A table that can be printed in parts. None stands for a value that is unknown or does not apply.
 
-    Unless the table is ``aligned``, its rows are tab-separated and have no header. By default, it is aligned only on a
-    terminal.
+    On a terminal, it is fitted to the width. Elsewhere, its rows are tab-separated and have no header, unless it is
+    ``aligned``.
     """
 
     def __init__(self, *header: str, aligned: bool = False, file: TextIO | None = None) -> None:
         self._file = file or sys.stdout
-        self._is_aligned = aligned or self._file.isatty()
+        self._is_aligned = aligned
         self._pending_header = [list(header)] if self._is_aligned else []
         self._widths = [0] * len(header)
+        self._fitted = None
+        if self._file.isatty():
+            size = terminal.get_size(self._file)
+            self._fitted = TerminalTable(
+                list(map(escape_invisible, header)),
+                size.columns if size else None,
+                MAX_COLUMN_CHARS,
+                has_colors=terminal.has_colors(self._file),
+            )
 
     def write(self, rows: Iterable[Row]) -> None:
         if lines := self.format(rows):
@@ -87,6 +101,8 @@ class Table:
         lines = [[escape_invisible("-" if cell in (None, "") else str(cell)) for cell in row] for row in rows]
         if not lines:
             return []
+        if self._fitted:
+            return self._fitted.format(lines)
         header, self._pending_header = self._pending_header, []
         if self._is_aligned:
             for index, column in enumerate(zip(*header, *lines, strict=True)):

@@ -14,6 +14,7 @@ import msgspec
 from dashboard.cli.api import Api, ApiError, Json
 from dashboard.cli.options import get_flags
 from dashboard.cli.output import NO_NEWLINE_MARKER, count_common_prefix, diff_values, format_acl, is_json, write
+from dashboard.cli.terminal import HEADING, Styled, style_diff
 from dashboard.core.job_kinds import DIFF_KINDS, TRANSFER_KINDS
 from zkbridge.model.text import format_count
 lazy from dashboard.core.acl import mask_digest
@@ -41,10 +42,14 @@ def shows_preview(output: TextIO) -> bool:
     return output.isatty() and not (get_flags().yes or is_json())
 
 
+def format_headers(old_label: object, new_label: object) -> list[str]:
+    return [Styled(f"--- {old_label}", HEADING), Styled(f"+++ {new_label}", HEADING)]
+
+
 def write_preview(diffs: Iterable[list[str]], total: int, output: TextIO) -> None:
     """Print the start of each of the first `MAX_VALUES` diffs, out of ``total``."""
     for lines in filter(None, diffs):
-        write(*_shorten(lines), file=output)
+        write(*style_diff(_shorten(lines)), file=output)
     if (count := total - MAX_VALUES) > 0:
         write(f"(For the diffs of {format_count(count, 'more znode')}, add --diff.)", file=output)
 
@@ -72,7 +77,7 @@ class ReportDiffs:
         flags = get_flags()
         if flags.diff:
             for lines in self._format_new(self._list_rows()):
-                write(*lines, file=output)
+                write(*style_diff(lines), file=output)
         elif shows_preview(output):
             changed = {index: row for index, row in self._list_rows().items() if {"data", "acl"} & set(_details(row))}
             write_preview(self._format_new(dict(list(changed.items())[:MAX_VALUES])), len(changed), output)
@@ -133,7 +138,7 @@ class ReportDiffs:
             sides = [(sign, side) for sign, side in (("-", old), ("+", new)) if side["exists"]]
             lines += [sign + (format_acl(side["acl"]) or "(not available)") for sign, side in sides]
         is_blank = not lines and old["exists"] == new["exists"]
-        return [] if is_blank else [f"--- {_label(old)}", f"+++ {_label(new)}", *lines]
+        return [] if is_blank else [*format_headers(_label(old), _label(new)), *lines]
 
     def _read_file(self, paths: Collection[str]) -> dict[str, Json]:
         """Return the fields of each znode's side, or nothing if the file is another one or has another format."""

@@ -1,11 +1,13 @@
 """The exit statuses, reports and progress lines that all kinds of commands share."""
 
+import re
 import shutil
 import signal
 import sys
 import time
 from types import FrameType
 
+from dashboard.cli import terminal
 from zkbridge.common.abbreviation import escape_invisible
 
 EXIT_PROBLEMS = 1
@@ -20,10 +22,19 @@ STDOUT_DESCRIPTOR = 1
 TERMINAL_PROGRESS_INTERVAL_SECONDS = 0.25
 LOG_PROGRESS_INTERVAL_SECONDS = 2.0
 
+# The word that gives the status in a report's heading. Quoted text is indented, so it cannot match.
+_REPORT_STATUS = re.compile(r"(?:Status: )?(?P<word>(?<=: )[a-z]+|[A-Z]{4,})\b")
+
 
 def escape(text: str) -> str:
     """Escape control characters, except for newlines and tabs."""
     return "\n".join("\t".join(map(escape_invisible, line.split("\t"))) for line in text.split("\n"))
+
+
+def format_line(line: str, *, has_colors: bool) -> str:
+    """Escape a line, including any newline in it. Only then is it painted, if it is `terminal.Styled`."""
+    text = escape(line).replace("\n", r"\x0a")
+    return terminal.paint(text, line.style, line.part) if has_colors and isinstance(line, terminal.Styled) else text
 
 
 def format_examples(*examples: str) -> str:
@@ -51,7 +62,11 @@ def get_report_width() -> int:
 
 
 def write_report(report: str) -> None:
-    """Write to standard output in UTF-8, regardless of the locale. Exit on any write error except a broken pipe."""
+    """Write to a terminal, or else in UTF-8, regardless of the locale. Exit on a write error except a broken pipe."""
+    if sys.stdout.isatty():
+        has_colors = terminal.has_colors(sys.stdout)
+        print("\n".join(format_line(_style_heading(line), has_colors=has_colors) for line in report.split("\n")))
+        return
     try:
         # Bypass `sys.stdout`. After a failed write, Python would fail again when it flushes `sys.stdout` at exit, and
         # that second failure would change the exit status.
@@ -62,6 +77,12 @@ def write_report(report: str) -> None:
     except OSError as error:
         print(f"Cannot write the report: {error.strerror}.", file=sys.stderr)
         raise SystemExit(EXIT_ERROR) from None
+
+
+def _style_heading(line: str) -> str:
+    if not (match := _REPORT_STATUS.match(line)):
+        return line
+    return terminal.Styled(line, terminal.get_status_style(match["word"].lower()) or terminal.HEADING, match["word"])
 
 
 class Progress:

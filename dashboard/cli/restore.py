@@ -23,20 +23,37 @@ def _parse_session(text: str) -> str:
 @options.command("zooscope restore /configs/books", writes=True, diffs=True, records_acls=True)
 @options.znode
 @options.at
-@click.option("--before", metavar="ID", help="Use the state just before the change with this ID or zxid.")
-@click.option("--list-bursts", is_flag=True, help="List the bursts of changes even after a clean deletion.")
-@click.option("--bursts-before", metavar="ID", help="List the bursts that precede the one with this ID.")
+@click.option(
+    "--before",
+    metavar="ID",
+    help="Use the state just before this change. Give a zxid, or an ID from --list-bursts or "
+    "'zooscope history --format json'.",
+)
+@click.option(
+    "--list-bursts",
+    is_flag=True,
+    help="List the recent bursts, which are groups of changes close in time, and ask before which one to restore. "
+    "This is the default, unless the only damage is that PATH was deleted.",
+)
+@click.option(
+    "--bursts-before",
+    metavar="ID",
+    help="Show the next page of that list, with older bursts. Each page ends with the ID for the next one.",
+)
 @click.option("--to", metavar="PATH", help="Write the subtree to this path instead.")
 @exclude_options
 @click.option(
-    "--session", type=_parse_session, metavar="ID", help="Undo only this session's changes. Needs --at or --before."
+    "--session",
+    type=_parse_session,
+    metavar="ID",
+    help="Undo only what the client with this session ID has changed since --at or --before.",
 )
 @include_changed_option
 @transfer_options
 def restore(znode: Znode, **parameters: object) -> None:
     """Restore a subtree to just before a change.
 
-    Without --at or --before, it undoes a clean deletion of PATH. Otherwise it lists bursts of changes, and asks.
+    Without --at or --before, it undoes a plain deletion of PATH, or else lists the recent changes and asks.
     It overwrites znodes or deletes newer ones only if you choose that, which --yes does not.
     """
     if parameters["at"] is not None and parameters["before"]:

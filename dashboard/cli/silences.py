@@ -64,11 +64,19 @@ def _find_occurrence(clock: time, after_seconds: float) -> tuple[float, bool]:
 
 @options.command("zooscope silence add --subject 2 --start 22:00 --duration 1h --reason 'New disk'", name="add")
 @click.option("--reason", "--comment", required=True, metavar="TEXT", help="Why nobody needs to be notified.")
-@click.option("--check", metavar="ID", help="Only this check or rule.")
+@click.option(
+    "--check",
+    metavar="ID",
+    help="Only the problems of this health check or alert rule, as in the CHECK column of 'zooscope status'.",
+)
 @click.option(
     "--subject", metavar="SUBJECT", help="Only this server, session, application, or path and its descendants."
 )
-@click.option("--problem", metavar="ID", help="Only this active problem, while it gets no worse.")
+@click.option(
+    "--problem",
+    metavar="ID",
+    help="Only this active problem, while it gets no worse. 'zooscope status --format json' shows its ID.",
+)
 @click.option("--start", type=parse_when, metavar="TIME", help="Start later, such as in 30m or at 22:00.")
 @click.option("--end", type=parse_when, metavar="TIME", help="End at this time, instead of --duration.")
 @click.option("--duration", type=options.parse_duration, metavar="DURATION", help="How long it lasts.  [default: 2h]")

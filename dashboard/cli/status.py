@@ -18,6 +18,7 @@ from dashboard.cli.output import (
     write_json,
 )
 from dashboard.cli.reporting import EXIT_ERROR, EXIT_PROBLEMS
+from dashboard.cli.terminal import Styled, get_status_style
 from zkbridge.common.abbreviation import is_displayable
 from zkbridge.common.durations import format_duration
 from zkbridge.protocol.application_tables import MAX_PAGE_ROWS
@@ -29,10 +30,29 @@ ROLE_LABELS = {"leading": "leader", "following": "follower", "observing": "obser
 APPLICATION_NOTE = "ZooKeeper does not show whether an application works. See 'zooscope docs applications'."
 
 
+def _complete_application(context: click.Context, _: click.Parameter, incomplete: str) -> list[str]:
+    try:
+        applications = Api(options.get_flags(context).cluster).get("/applications")
+    except click.ClickException:
+        return []
+    words = {word for app in applications for word in (app["path"], app["application"].lower())}
+    return sorted(word for word in words if word and word.startswith(incomplete) and options.SHELL_SAFE.fullmatch(word))
+
+
 @options.command("zooscope status solr --table replicas --filter collection:books", reads_stale=True)
-@click.argument("application", required=False)
-@click.option("--table", metavar="ID", help="Table of the application, instead of its default one.")
-@click.option("--filter", "terms", metavar="TERMS", help="Only rows that match all terms: TEXT or COLUMN:VALUE.")
+@click.argument("application", required=False, shell_complete=_complete_application)
+@click.option(
+    "--table",
+    metavar="ID",
+    help="Show another table of APPLICATION, such as 'replicas' for Solr. 'zooscope status APPLICATION' lists the IDs "
+    "below its default table.",
+)
+@click.option(
+    "--filter",
+    "terms",
+    metavar="TERMS",
+    help="Show only the rows of the table that match all terms, separated by spaces. A term is TEXT or COLUMN:VALUE.",
+)
 @click.option(
     "--fail-on",
     type=click.Choice(["warning", "critical"]),
@@ -132,11 +152,16 @@ def _read_table(api: Api, application: Json, table_id: str | None, terms: str | 
 def _write_application(cluster: Json, application: Json, table: Json | None) -> None:
     [[name, path, state, *_]] = build_application_rows([application])
     hold = _format_hold(application)
-    write(f"{name} at {path}: {state}", application["message"] + (hold and f" It is {hold}."), APPLICATION_NOTE)
+    heading = Styled(f"{name} at {path}: {state}", get_status_style(str(state)))
+    write(heading, application["message"] + (hold and f" It is {hold}."), APPLICATION_NOTE)
     if table:
         _write_table(table)
     if cluster["health"] != "healthy":  # This explains the exit status.
-        note("", f"The cluster's status is {cluster['health']}. {cluster['summary']}")
+        note("", _style_status(f"The cluster's status is {cluster['health']}. {cluster['summary']}", cluster["health"]))
+
+
+def _style_status(line: str, status: str) -> str:
+    return Styled(line, get_status_style(status), status)
 
 
 def _write_cluster(cluster: Json, servers: list[Json], applications: list[Json] | None) -> None:
@@ -145,7 +170,7 @@ def _write_cluster(cluster: Json, servers: list[Json], applications: list[Json] 
         print(f"Cluster: {title}")
     else:
         write(f"Cluster: {title}")
-    write(f"Status:  {cluster['health']}. {cluster['summary']}")
+    write(_style_status(f"Status:  {cluster['health']}. {cluster['summary']}", cluster["health"]))
     write(f"Quorum:  {cluster.get('quorum', {}).get('message', 'unknown')}")
     server_columns = ("address", "zxid", "lag", "connections", "version")
     _write_section(

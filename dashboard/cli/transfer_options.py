@@ -8,7 +8,8 @@ include_changed_option = click.option(
     "--include-changed",
     metavar="PATH",
     multiple=True,
-    help="Undo this znode although another client has changed it since. Can be repeated.",
+    help="An undo skips the znodes that someone else has changed afterward. Undo this znode anyway, which discards "
+    "that later change. Can be repeated.",
 )
 
 
@@ -20,7 +21,7 @@ def exclude_options(function: Callable[..., None]) -> Callable[..., None]:
 
 
 def transfer_options(function: Callable[..., None]) -> Callable[..., None]:
-    summary = "What to do with ephemeral znodes.  [default: skip]"
+    summary = "Leave ephemeral znodes out (skip), or write them as persistent ones (persistent).  [default: skip]"
     function = click.option("--ephemerals", type=click.Choice(["skip", "persistent"]), help=summary)(function)
     summary = "Copy ACLs (the default). Without them, new znodes inherit their parent's."
     return click.option("--acl/--no-acl", default=True, help=summary)(function)

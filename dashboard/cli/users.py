@@ -12,6 +12,7 @@ lazy from django.contrib.auth.models import Group, User
 lazy from django.db import transaction
 
 from dashboard.cli import flags, startup
+from dashboard.cli.account_completion import complete_account
 from dashboard.cli.options import complete_cluster
 from dashboard.cli.reporting import format_examples
 from dashboard.cli.startup import get_audit_actor
@@ -45,9 +46,11 @@ def _action(example: str) -> Callable[[Callable[..., Any]], None]:
     return lambda function: manage_users.add_command(declare(_use_accounts()(function)))
 
 
-_username = click.argument("username")
-_usernames = click.argument("usernames", nargs=-1, required=True, metavar="USERNAME...")
-_group = click.argument("group")
+_username = click.argument("username", shell_complete=complete_account)
+_usernames = click.argument(
+    "usernames", nargs=-1, required=True, metavar="USERNAME...", shell_complete=complete_account
+)
+_group = click.argument("group", shell_complete=complete_account)
 _password_file = click.option(
     "--password-file",
     type=click.Path(readable=False),
@@ -95,7 +98,7 @@ def _list() -> None:
 
 
 @_action("zooscope users add ann --role admin")
-@_username
+@click.argument("username")
 @click.option("--role", type=ROLE, default="guest", show_default=True, help="Initial role. A guest sees no values.")
 @click.option("--group", "groups", multiple=True, metavar="GROUP", help="Add the user to a group. Repeatable.")
 @_password_file

@@ -36,6 +36,7 @@ from dashboard.cli.output import (
     write_result,
 )
 from dashboard.cli.reporting import Progress, escape
+from dashboard.cli.terminal import style_diff
 from dashboard.core.cli_command import LOCAL_CLI_COMMAND
 from dashboard.decoding import syntax
 from dashboard.decoding.declarations import decode_stored
@@ -283,7 +284,7 @@ def set_acl(znode: Znode, entries: list[Json], version: int | None, recursive: b
     elif not admin_schemes & {"world", "auth"}:
         note("Warning: Zooscope keeps admin access only if one of the entries matches its credentials.")
     diff = f"-{format_acl(current['acl'])}", f"+{format_acl(entries)}"
-    if approve(znode, current, f"The ACL of {path} would be replaced:", *diff):
+    if approve(znode, current, f"The ACL of {path} would be replaced:", *style_diff(diff)):
         result = _send_write(api, "PUT", "/acl", request, path=path)
         write_result(result, f"Changed the ACL of {path}.")
         if warning := result.get("history_warning"):
@@ -463,12 +464,12 @@ def _replace(api: Api, znode: Znode, current: Json, data: bytes, decoder: str) -
     breakage = syntax.describe_breakage(znode.path, old, data)
     if breakage and "allow_invalid" not in options.get_flags().answers:
         if job_questions.can_ask():
-            note(*diff.split("\n"))
+            note(*style_diff(diff.split("\n")))
         job_questions.require_answer("allow_invalid", f"The new value of {znode.path} has {breakage}.")
     elif sides[1]["decoder"] in ("json", "xml", "yaml", "properties", "text") and not sides[1]["truncated"]:
         _warn_of_syntax(znode.path, sides[1]["text"], sides[0]["decoder"], sides[0].get("text") or "")
     heading = f"Version {current['stat']['version']} of {znode.path} would be replaced:"
-    if not approve(znode, current, heading, *diff.split("\n")):
+    if not approve(znode, current, heading, *style_diff(diff.split("\n"))):
         return False
     result = _send_data(api, current, data)
     write_result(result, f"Wrote version {result['stat']['version']} of {znode.path}.")

@@ -49,22 +49,25 @@ CHOICES = {
             "ignore_unmatched",
             "Unmatched exclusion",
             {"Go on without it": True},
-            "Go on although an exclusion names no znode on either side.",
+            "Continue although a path that you have excluded exists neither at the source nor at the destination. By "
+            "default, that is taken for a typo.",
             _SELECTIVE_TRANSFERS,
         ),
         Choice(
             "replace_all",
             "Nothing in common",
             {"Replace them": True},
-            "Let an upload delete extra znodes although its files share no path with the destination.",
+            "Confirm that a directory or a zip is to replace everything at the destination, although none of its "
+            "files matches a znode there. By default, that is taken for a wrong path, and nothing is deleted.",
             ("upload",),
         ),
         Choice(
             "drift",
             "Changed in ZooKeeper",
             {"Keep them": "keep", "Overwrite or delete them": "overwrite"},
-            "For the znodes that have changed since your last upload, or that it did not write: keep them even if "
-            "their files have changed too, which makes the result incomplete, or make them equal to the files.",
+            "For znodes that were changed or created in ZooKeeper since you last uploaded the directory or zip. keep: "
+            "leave them, and report the upload as incomplete if their files have changed too. overwrite: make them "
+            "equal to the files.",
             ("upload",),
             default="fail",
             is_optional=True,
@@ -84,8 +87,8 @@ CHOICES = {
             "existing",
             "If a znode differs later",
             {"Overwrite": "overwrite", "Keep": "skip"},
-            "Overwrite the znodes that exist and differ, or skip them. Identical znodes are always skipped, so "
-            "repeating a job resumes it.",
+            "For znodes that exist at the destination and differ. overwrite: replace them. skip: leave them. fail: "
+            "change nothing at all. Identical znodes are always skipped, so repeating a job resumes it.",
             _ZNODE_TRANSFERS,
             default="fail",
         ),
@@ -93,7 +96,8 @@ CHOICES = {
             "uncertain_acls",
             "These ACLs were replaced at an unknown time, and may be too open for the restored data",
             {"Apply them": "apply", "Ignore them": "ignore"},
-            "Apply the recorded ACLs that were replaced at an unknown time, or treat them as unknown.",
+            "For znodes whose ACL changed at an unknown time, so that the ACL in the history may be older and more "
+            "open than the restored data had. apply: use it anyway. ignore: treat their earlier ACL as unknown.",
             ("restore",),
             default="fail",
         ),
@@ -101,7 +105,7 @@ CHOICES = {
             "fallback_acl",
             "Unavailable ACLs",
             {"Inherit the parent's, which may be less strict": "inherit", "Open to anyone to read and modify": "open"},
-            "For new znodes whose ACL cannot be copied: the parent's ACL, or one that lets anyone read and modify.",
+            "For new znodes whose ACL cannot be copied. inherit: use the parent's. open: let anyone read and modify.",
             TRANSFERS,
             default="fail",
         ),
@@ -109,7 +113,7 @@ CHOICES = {
             "existing_acls",
             "ACLs of existing znodes",
             {"Apply the new ACLs": "apply", "Keep all existing ACLs": "keep"},
-            "For existing znodes: apply the source's ACL even if it grants more access, or keep their current ACL.",
+            "For existing znodes. apply: use the source's ACL even if it grants more access. keep: leave their ACL.",
             _ZNODE_TRANSFERS,
             default="fail",
         ),
@@ -117,7 +121,8 @@ CHOICES = {
             "outdated_acls",
             "Outdated ACLs",
             {"Inherit the parents' ACLs, and restore none": "inherit", "Apply the recorded ACLs": "apply"},
-            "Restore no ACL at all, or even one that grants more than its parent's, which has changed since.",
+            "If a parent's ACL has changed since, and an ACL in the history grants more than it does now. inherit: "
+            "restore no ACLs, so that new znodes get their parent's. apply: restore the ACLs anyway.",
             ("restore",),
             default="fail",
         ),
@@ -125,7 +130,7 @@ CHOICES = {
             "expose_data",
             "Private data",
             {"Expose it": True},
-            "Write private data even under an ACL that has more readers than the source's, or to plain files.",
+            "Write data even where more people can read it than at the source: under a wider ACL, or in plain files.",
             _ZNODE_TRANSFERS,
         ),
         Choice(
@@ -146,8 +151,9 @@ CHOICES = {
                 "Advance the counters at any cost": "unlimited",
                 "Keep them as they are": "keep",
             },
-            "Advance the sequence counters of queues even where that is in doubt, or keep all as they are. Only "
-            "unlimited allows more than a million steps.",
+            "ZooKeeper numbers sequential znodes with a counter in their parent. If it is too low at the destination, "
+            "new items of a queue sort before the old ones. advance: raise it, by creating and deleting a child up to "
+            "a million times. unlimited: do so any number of times. keep: leave the counters.",
             TRANSFERS,
             default="fail",
         ),
@@ -155,15 +161,16 @@ CHOICES = {
             "clients_stopped",
             "Running clients",
             {"Its clients are stopped": True},
-            "Confirm that no client adds items to a queue whose counter is too low during the job. A copy or an import "
-            "that deletes then also deletes the idle parents of locks and queues.",
+            "Confirm that no client uses the destination during the job. It can then raise the sequence counters of "
+            "large queues. A copy or an import that deletes then also deletes the idle parents of locks and queues.",
             TRANSFERS,
         ),
         Choice(
             "undated",
             "Unknown age",
             {"Keep them": "keep", "Delete them": "delete"},
-            "In a deletion by age, keep or delete the matches whose children last changed at an unknown time.",
+            "In a deletion by age, for znodes that look old but may have gained or lost a child recently, which "
+            "ZooKeeper does not date. keep: leave them. delete: take them to be old.",
             ("delete-filtered",),
             default="fail",
         ),

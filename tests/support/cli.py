@@ -100,6 +100,7 @@ class Command:
             "ZOOSCOPE_HOME": str(home),
             "ZOOSCOPE_PORT": str(port),
             "ZOOSCOPE_PRINT_LINKS": "true",
+            "NO_COLOR": "1",
         }
         self.environment = base_environment | environment
         self._command_line = [*program, *arguments]

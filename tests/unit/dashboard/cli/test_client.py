@@ -312,7 +312,7 @@ def test_bad_argument_is_explained_without_a_request(
 
 
 @pytest.mark.parametrize("is_terminal", [False, True])
-def test_only_a_terminal_lists_the_message_before_a_shortened_result(
+def test_only_a_terminal_lists_the_message_before_the_result(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], is_terminal: bool
 ) -> None:
     result = "Done. " * 60
@@ -325,4 +325,4 @@ def test_only_a_terminal_lists_the_message_before_a_shortened_result(
     assert run(zooscope, ["jobs", "list"]) == 0
     output = capsys.readouterr().out
     assert (output.index("Hotfix") < output.index("Done.")) == is_terminal
-    assert (result in output) != is_terminal
+    assert result in output
