@@ -3,12 +3,16 @@
 import re
 from typing import override
 
+from rich.cells import cell_len
 from rich.console import Console, ConsoleOptions, RenderResult
 from rich.markdown import CodeBlock, Heading, Markdown, TableElement
+from rich.padding import Padding
 from rich.segment import Segment
 from rich.table import Table
 from rich.text import Text
 from rich.theme import Theme
+
+CELL_PADDING = 3
 
 # Rich's defaults assume a dark background.
 _THEME = Theme(
@@ -18,7 +22,6 @@ _THEME = Theme(
         "markdown.h2": "bold underline",
         "markdown.h3": "bold",
         "markdown.h4": "bold",
-        "markdown.link": "none",
         "markdown.link_url": "dim",
         "markdown.item.number": "bold",
         "markdown.table.border": "dim",
@@ -45,8 +48,8 @@ class _CodeBlock(CodeBlock):
         if options.max_width < console.width:  # A list would cut off a longer line.
             yield Text(code, "markdown.code_block", overflow="fold")
             return
-        for line in code.split("\n"):  # Without line breaks of ours, a command can be copied.
-            yield Segment(f"  {line}", console.get_style("markdown.code_block"))
+        for line in code.split("\n"):  # Without our own line breaks and indentation, a command can be copied.
+            yield Segment(line, console.get_style("markdown.code_block"))
             yield Segment.line()
 
 
@@ -56,9 +59,24 @@ class _Table(TableElement):
         for table in super().__rich_console__(console, options):
             assert isinstance(table, Table)
             table.show_edge = False
-            for column in table.columns:
-                column.overflow = "fold"  # The default would cut off the end of a long name.
-            yield table
+            words = (word for column in table.columns for cell in column.cells for word in str(cell).split())
+            # Rich narrows the columns evenly, and would cut a name that is longer than its share.
+            if max(map(cell_len, words), default=0) <= options.max_width // len(table.columns) - CELL_PADDING:
+                yield table
+            else:
+                yield from _stack_rows(table)
+
+
+def _stack_rows(table: Table) -> RenderResult:
+    """Put each row's cells below its first one."""
+    heading, *labels = (str(column.header) for column in table.columns)
+    yield Text(" / ".join(filter(None, [heading, *labels])), "markdown.table.header")
+    for first, *others in zip(*(column.cells for column in table.columns), strict=True):
+        yield first
+        for label, cell in zip(labels, others, strict=True):
+            if isinstance(cell, Text) and cell:
+                labeled = Text.assemble((f"{label}: ", "dim"), cell) if label and len(labels) > 1 else cell
+                yield Padding(labeled, (0, 0, 0, 4), expand=False)
 
 
 class _Page(Markdown):
