@@ -110,7 +110,7 @@ def test_piped_value_keeps_its_bytes_and_a_failed_pipe_writes_nothing(cli: Clien
     zk.create("/piped/to")
     for value in (b"a\r\nb", b"1700000000000", b'{"a":1}', gzip.compress(b"a"), bytes(range(256))):
         zk.set("/piped/from", value)
-        cli.run("set /piped/to --file - -y", cli.run("get /piped/from").stdout)
+        cli.run("set /piped/to --file - --allow-invalid -y", cli.run("get /piped/from").stdout)
         zk.sync("/")
         assert zk.get("/piped/to")[0] == value
     for command in ("set /piped/to --file -", "set /piped/to --file /dev/stdin", "create /piped/new --file -"):
@@ -234,7 +234,7 @@ def test_edit_writes_the_raw_text_and_keeps_it_after_a_conflict(cli: Client, zk:
     assert b"invalid JSON" in result.stderr
     assert zk.get("/edit/a")[0] == b"[]"
     advice = re.search(r"run: \S*zooscope (.*)", result.stderr.decode())[1]
-    assert b"invalid JSON" in cli.run(f"{advice} -y").stderr
+    assert b"invalid JSON" in cli.run(f"{advice} --allow-invalid -y").stderr
     assert zk.get("/edit/a")[0] == b"{broken"
 
     (tmp_path / "modes").unlink()
