@@ -6,7 +6,7 @@ privileged account by removing its role, setting its password, and waiting for s
 """
 
 import inspect
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from django.conf import settings
@@ -165,68 +165,7 @@ class UserAdministration:
             api_tokens.revoke(api_token.user, token, self._actor)
 
     def get_directory(self) -> dict[str, Any]:
-        """Return the users, groups, links and tokens in the format of `dashboard.api.users.UserDirectory`."""
-        sso_roles = SsoGroupMembership.objects.filter(group__name__in=ROLES.values())
-        ids_with_sso_role = set(sso_roles.values_list("user_id", flat=True))
-        tokens = ApiToken.objects.select_related("user").filter(revoked_at=None, expires_at__gt=timezone.now())
-        return {
-            "users": [
-                {
-                    "name": user.get_username(),
-                    "role": users.get_highest_role(user),
-                    "role_from_sso": user.pk in ids_with_sso_role,
-                    "active": user.is_active,
-                    "auth_method": _get_auth_method(user),
-                    "created_at": user.date_joined,
-                    "last_seen_at": user.last_login,
-                    "grants": self._serialize_grants(user),
-                }
-                for user in users.list_users()
-                if not users.LINK_USERNAME_PATTERN.fullmatch(user.get_username())
-            ],
-            "groups": [
-                {
-                    "name": group.name,
-                    "is_role": group.name in ROLES.values(),
-                    "members": teams.list_members(group),
-                    "grants": self._serialize_grants(group),
-                }
-                for group in Group.objects.order_by("name").prefetch_related("grants")
-            ],
-            "links": [
-                {
-                    "id": link.pk,
-                    "role": link.role,
-                    "cluster": link.cluster,
-                    "created_at": link.created_at,
-                    "last_used_at": link.last_used_at,
-                    "expires_at": link.expires_at,
-                    "signed_in": is_signed_in,
-                }
-                for link, is_signed_in in access_links.list_active_links()
-                if self.can_view_cluster(link.cluster)
-            ],
-            "tokens": [
-                {
-                    "id": token.pk,
-                    "name": token.name,
-                    "user": token.user.get_username(),
-                    "prefix": token.prefix,
-                    "scopes": lab.list_offered(token.scopes),
-                    "created_at": token.created_at,
-                    "last_used_at": token.last_used_at,
-                    "expires_at": token.expires_at,
-                }
-                for token in tokens.filter(user__is_active=True).order_by("user__username", "-id")
-            ],
-        }
-
-    def _serialize_grants(self, owner: User | Group) -> list[dict[str, str]]:
-        return [
-            {"permission": grant.permission, "prefix": grant.prefix, "cluster": grant.cluster}
-            for grant in owner.grants.all()
-            if self.can_view_cluster(grant.cluster) and lab.is_offered(grant.permission)
-        ]
+        return build_directory(self.can_view_cluster)
 
     def can_view_cluster(self, cluster: str) -> bool:
         """Return False if ``cluster`` is the name of a configured cluster that the administrator cannot view."""
@@ -268,6 +207,72 @@ class UserAdministration:
         if not all(self.grant_set.covers(*grant) for grant in (*account_grants, *sso_grants)):
             reason = "has permissions that you lack" + (", or could get them through SSO" if sso_grants else "")
             raise UserChangeError(f"{name} {reason}, so you cannot change access to this account.")
+
+
+def build_directory(can_view_cluster: Callable[[str], bool]) -> dict[str, Any]:
+    """Return the users, groups, links and tokens in the format of `dashboard.api.users.UserDirectory`."""
+    sso_roles = SsoGroupMembership.objects.filter(group__name__in=ROLES.values())
+    ids_with_sso_role = set(sso_roles.values_list("user_id", flat=True))
+    tokens = ApiToken.objects.select_related("user").filter(revoked_at=None, expires_at__gt=timezone.now())
+    return {
+        "users": [
+            {
+                "name": user.get_username(),
+                "role": users.get_highest_role(user),
+                "role_from_sso": user.pk in ids_with_sso_role,
+                "active": user.is_active,
+                "auth_method": _get_auth_method(user),
+                "created_at": user.date_joined,
+                "last_seen_at": user.last_login,
+                "grants": _serialize_grants(user, can_view_cluster),
+            }
+            for user in users.list_users()
+            if not users.LINK_USERNAME_PATTERN.fullmatch(user.get_username())
+        ],
+        "groups": [
+            {
+                "name": group.name,
+                "is_role": group.name in ROLES.values(),
+                "members": teams.list_members(group),
+                "grants": _serialize_grants(group, can_view_cluster),
+            }
+            for group in Group.objects.order_by("name").prefetch_related("grants")
+        ],
+        "links": [
+            {
+                "id": link.pk,
+                "role": link.role,
+                "cluster": link.cluster,
+                "created_at": link.created_at,
+                "last_used_at": link.last_used_at,
+                "expires_at": link.expires_at,
+                "signed_in": is_signed_in,
+            }
+            for link, is_signed_in in access_links.list_active_links()
+            if can_view_cluster(link.cluster)
+        ],
+        "tokens": [
+            {
+                "id": token.pk,
+                "name": token.name,
+                "user": token.user.get_username(),
+                "prefix": token.prefix,
+                "scopes": lab.list_offered(token.scopes),
+                "created_at": token.created_at,
+                "last_used_at": token.last_used_at,
+                "expires_at": token.expires_at,
+            }
+            for token in tokens.filter(user__is_active=True).order_by("user__username", "-id")
+        ],
+    }
+
+
+def _serialize_grants(owner: User | Group, can_view_cluster: Callable[[str], bool]) -> list[dict[str, str]]:
+    return [
+        {"permission": grant.permission, "prefix": grant.prefix, "cluster": grant.cluster}
+        for grant in owner.grants.all()
+        if can_view_cluster(grant.cluster) and lab.is_offered(grant.permission)
+    ]
 
 
 def is_full_admin(user: AnyUser) -> bool:

@@ -13,6 +13,7 @@ from dashboard.core.errors import RequestError
 from zkbridge.protocol import application_tables as tables
 from zkbridge.protocol import calls
 from zkbridge.protocol.groups import ApplicationState, Group, Groups, Leadership, LockHold
+from zkbridge.protocol.polling import PolledLeader, PollLeader
 from zkbridge.protocol.status import SERVED_STATES, Status, explain_needs_mirror
 
 router = Router("applications", "/applications")
@@ -100,6 +101,12 @@ async def read_table(request: ApiRequest, query: tables.ReadTable) -> tables.App
     """
     validate_path(query.path)
     return await actions.query_bridge(request, calls.APPLICATION_TABLE, query)
+
+
+@router.get("/poll", summary="Check whether an application has a leader")
+async def poll(request: ApiRequest, query: PollLeader) -> PolledLeader:
+    """This is cheap enough to repeat in a loop. It fails unless Zooscope has the current tree."""
+    return await actions.query_bridge(request, calls.APPLICATION_POLL, query)
 
 
 def _get_leader_since(group: Group, terms: list[Leadership]) -> float | None:

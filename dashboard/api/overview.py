@@ -1,4 +1,4 @@
-"""/api/overview and /api/clusters: the status of one cluster, and of all clusters."""
+"""/api/overview, /api/status and /api/clusters: the status of one cluster, and of all clusters."""
 
 import asyncio
 from collections.abc import Sequence
@@ -9,7 +9,7 @@ from django.conf import settings
 
 from dashboard.accounts import access_context, permissions
 from dashboard.accounts.api_request import ApiRequest
-from dashboard.api.actions import SNAPSHOT_TIMEOUT_SECONDS
+from dashboard.api.actions import SNAPSHOT_TIMEOUT_SECONDS, read_topic
 from dashboard.api.routing import Router
 from dashboard.core import clusters, errors
 from dashboard.live import masking
@@ -51,6 +51,11 @@ async def get_overview(request: ApiRequest) -> ClusterOverview:
     topics = await _read_topics(request, cluster, (*STATUS_TOPICS, "events"))
     servers = list(topics.ensemble.servers.values()) if topics.ensemble else []
     return ClusterOverview(_build_status(cluster, topics), servers, topics.events.events)
+
+
+@router.get("/status", summary="Get the state of Zooscope's connection, and the reach of its history")
+async def get_status(request: ApiRequest) -> Status:
+    return await read_topic(request, "status", Status)
 
 
 @router.get("/clusters", summary="Get the status of all clusters")

@@ -5,7 +5,7 @@ import math
 import time
 from typing import Annotated, Literal
 
-from msgspec import Meta, Struct
+from msgspec import UNSET, Meta, Struct, UnsetType
 
 from dashboard.accounts import permissions, refusals
 from dashboard.accounts.api_request import ApiRequest
@@ -70,11 +70,19 @@ class FindQuery(Request, frozen=True):
     """
     min_children: Count = 0
     """The minimum number of children. It cannot be combined with `at`."""
+    ephemeral: bool = False
+    """Only ephemeral znodes."""
+    with_data: bool = False
+    """Include each znode's data. A znode whose data you may not read is omitted."""
     at: At = None
     after: ZnodePath | None = None
     """The `next` cursor of the previous page."""
     allow_stale: AllowStale = False
     list_all: ListAll = False
+
+    @property
+    def needs_data(self) -> bool:
+        return bool(self.data) or self.with_data
 
 
 class FoundZnode(Struct):
@@ -88,6 +96,8 @@ class FoundZnode(Struct):
     mtime: int | None = None
     owner: str = ""
     """The session that owns an ephemeral znode."""
+    data: bytes | UnsetType | None = UNSET
+    """Only with `with_data`."""
 
 
 class FoundZnodes(Struct):
@@ -106,7 +116,7 @@ async def find(request: ApiRequest, query: FindQuery) -> FoundZnodes:
         raise RequestError(make_error("bad-request", "The past can be searched only by name and by data."))
     validate_path(query.path)
     readable = await permissions.get_readable_paths(request.auth)
-    if query.data and not (
+    if query.needs_data and not (
         prefixes.is_covered(readable, query.path) or prefixes.get_prefixes_under(readable, query.path)
     ):
         raise RequestError(refusals.unreadable_error(readable, "the values at this path"))
@@ -122,7 +132,10 @@ async def find(request: ApiRequest, query: FindQuery) -> FoundZnodes:
         if query.older_than_seconds:
             matches, undated_count = await _select_old(request, query, result.next, matches)
             omitted_count += undated_count
-        result.znodes += [_describe(entry, is_past=bool(before)) for entry in matches]
+        for entry in matches:
+            result.znodes.append(found := _describe(entry, is_past=bool(before)))
+            if query.with_data:
+                found.data = entry.data
         result.next = page.next
         result.omitted_count += omitted_count
         result.stale_since = page.stale_since or result.stale_since
@@ -140,7 +153,7 @@ async def _read_page(request: ApiRequest, query: FindQuery, before: str, after: 
         params = ReadSubtreePage(
             query.path,
             after,
-            data=bool(query.data),
+            data=query.needs_data,
             acl=False,
             allow_stale=query.allow_stale,
             depth=query.depth,
@@ -177,13 +190,18 @@ def _filter(entries: list[SubtreeEntry], query: FindQuery, readable: tuple[str, 
     if query.pattern:
         pattern = compile_name_pattern(query.pattern, query.syntax)
         entries = [entry for entry in entries if pattern.fullmatch(name_of(entry.path).encode())]
-    if query.data or query.older_than_seconds or query.min_children:
+    if query.ephemeral:
+        # Since ZooKeeper 3.8.4, an unreadable znode's Stat is withheld, and with it the owner.
+        omitted |= {entry.path for entry in entries if entry.unreadable and entry.czxid == "0x0" and not entry.owner}
+        entries = [entry for entry in entries if entry.owner]
+    if query.needs_data or query.older_than_seconds or query.min_children:
         omitted |= {entry.path for entry in entries if entry.unreadable}
         entries = [entry for entry in entries if not entry.unreadable and entry.children >= query.min_children]
-    if query.data:
+    if query.needs_data:
         withheld = {entry.path for entry in entries if not prefixes.is_covered(readable, entry.path)}
         omitted |= withheld
         entries = [entry for entry in entries if entry.path not in withheld]
+    if query.data:
         pattern = compile_regex(query.data) if query.syntax == "regex" else compile_text(query.data, "data")
         entries = [entry for entry in entries if pattern.search(entry.data or b"")]
     return entries, omitted_count + len(omitted)

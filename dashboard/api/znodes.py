@@ -44,6 +44,7 @@ from zkbridge.protocol.editing import (
     ZnodeContents,
 )
 from zkbridge.protocol.history import ChangeId, ReadPastSubtree, RecordAcls
+from zkbridge.protocol.polling import PolledZnode, PollZnode
 from zkbridge.protocol.status import ACLS_NOT_RECORDED_NOTE
 from zkbridge.protocol.topics import InvalidTopicError, check_new_path, check_path
 from zkbridge.protocol.znodes import ZnodeKind
@@ -134,6 +135,12 @@ class SetDataRequest(Request, frozen=True):
 async def get(request: ApiRequest, query: ReadZnode) -> schemas.Znode:
     """Syncs with the leader first. Fields that Zooscope cannot read are omitted. `data` requires `znode.read`."""
     return schemas.serialize_znode(await read_znode(request, query))
+
+
+@router.get("/znodes/poll", summary="Check whether a znode exists")
+async def poll(request: ApiRequest, query: PollZnode) -> PolledZnode:
+    """This is cheap enough to repeat in a loop. It fails if the ensemble is unavailable or has no quorum."""
+    return await query_bridge(request, calls.ZNODE_POLL, query)
 
 
 @router.post("/znodes", status=201, summary="Create a znode")

@@ -1,6 +1,7 @@
 """``zooscope events`` and ``zooscope history``: what happened, oldest first."""
 
 import base64
+import select
 import time
 from collections.abc import Iterator
 from typing import get_args
@@ -22,6 +23,7 @@ from dashboard.cli.output import (
     write,
     write_json,
 )
+from dashboard.cli.reporting import STDOUT_DESCRIPTOR
 from dashboard.cli.restore_offers import format_undo
 from dashboard.cli.terminal import style_diff
 from zkbridge.model.text import format_count
@@ -30,6 +32,7 @@ from zkbridge.protocol.history import MAX_CHANGES_PER_PAGE
 from zkbridge.protocol.sessions import LEARNER_ADVICE
 
 POLL_INTERVAL_SECONDS = 1.0
+READER_CHECKS_PER_POLL = 10
 
 # An event can be recorded some time after it happened, so each poll looks back this far.
 EVENT_DELAY_MS = 60_000
@@ -39,13 +42,21 @@ ACCESS_LABELS = {"lost": "unreadable", "regained": "readable"}
 limit_option = click.option(
     "--limit", type=click.IntRange(1), default=100, metavar="N", help="Show the latest N entries.", show_default=True
 )
-follow_option = click.option("-f", "--follow", is_flag=True, help="Keep printing new entries until Ctrl-C.")
+follow_option = click.option(
+    "-f", "--follow", is_flag=True, help="Keep printing new entries, until Ctrl-C or until their reader exits."
+)
 
 
 @options.command("zooscope events --since 2h --kind leader-elected")
 @options.since
 @options.until
-@click.option("--kind", type=click.Choice(get_args(EventKind)), multiple=True, metavar="KIND", help="Only these kinds.")
+@click.option(
+    "--kind",
+    type=click.Choice(get_args(EventKind)),
+    multiple=True,
+    metavar="KIND",
+    help=f"Only events of this kind. Repeatable. One of: {', '.join(get_args(EventKind))}.",
+)
 @click.option("--path", "znode", type=Location(), metavar="PATH", help="Only events about this subtree.")
 @limit_option
 @follow_option
@@ -69,7 +80,7 @@ def events(
             table.write((format_time(event["at"]), event["kind"], event["message"]) for event in page)
         if not follow:
             return
-        time.sleep(POLL_INTERVAL_SECONDS)
+        _pause()
         if response["events"]:
             query["from"] = max(since or 0, response["events"][0]["at"] - EVENT_DELAY_MS)
         seen = {(event["id"], event["at"]) for event in response["events"]}
@@ -151,8 +162,21 @@ def _read_changes(api: Api, query: Json, limit: int, *, follow: bool, has_learne
         if page:
             after = page[-1]["id"]
         else:
-            time.sleep(POLL_INTERVAL_SECONDS)
+            _pause()
         page = api.get("/history", after=after, **query)
+
+
+def _pause() -> None:
+    """Sleep until the next poll. Raise `BrokenPipeError` once the reader of the output has exited.
+
+    A write would notice that too, but after ``history --follow | grep -m1 created`` there may never be another one.
+    """
+    output = select.poll()
+    output.register(STDOUT_DESCRIPTOR, select.POLLOUT)  # macOS reports nothing unless an event is requested.
+    for _ in range(READER_CHECKS_PER_POLL):
+        if any(events & (select.POLLERR | select.POLLHUP) for _, events in output.poll(0)):
+            raise BrokenPipeError
+        time.sleep(POLL_INTERVAL_SECONDS / READER_CHECKS_PER_POLL)
 
 
 def _is_folder(api: Api, path: str) -> bool:

@@ -130,9 +130,8 @@ def _select(applications: list[Json], query: str) -> Json:
 
 def _read_table(api: Api, application: Json, table_id: str | None, terms: str | None) -> Json | None:
     if not application["has_tables"]:
-        unlisted_count = application["member_count"] - len(application["members"])
-        names = [*application["members"], *([f"and {unlisted_count:,} more"] if unlisted_count else [])]
-        note(f"{application['name']} has no tables. Its members are: {', '.join(names) or 'none'}.")
+        if table_id or terms:
+            note(f"{application['name']} has no tables.")
         return None
     rows: list[Json] = []
     query = {"path": application["path"], "table": table_id, "filter": terms, "limit": MAX_PAGE_ROWS}
@@ -156,6 +155,10 @@ def _write_application(cluster: Json, application: Json, table: Json | None) -> 
     write(heading, application["message"] + (hold and f" It is {hold}."), APPLICATION_NOTE)
     if table:
         _write_table(table)
+    else:
+        unlisted_count = application["member_count"] - len(application["members"])
+        names = [*application["members"], *([f"and {unlisted_count:,} more"] if unlisted_count else [])]
+        write(f"Members: {', '.join(names) or 'none'}.")
     if cluster["health"] != "healthy":  # This explains the exit status.
         note("", _style_status(f"The cluster's status is {cluster['health']}. {cluster['summary']}", cluster["health"]))
 

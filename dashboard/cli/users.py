@@ -8,18 +8,21 @@ from pathlib import Path
 from typing import Any
 
 import click
+lazy import msgspec
 lazy from django.contrib.auth.models import Group, User
 lazy from django.db import transaction
 
 from dashboard.cli import flags, startup
 from dashboard.cli.account_completion import complete_account
 from dashboard.cli.options import complete_cluster
+from dashboard.cli.output import write_json
 from dashboard.cli.reporting import format_examples
 from dashboard.cli.startup import get_audit_actor
 from zkbridge.common.clusters import ConfigError, select_cluster
-lazy from dashboard.accounts import api_tokens, teams, users
+from zkbridge.protocol.calls import PERMISSIONS
+lazy from dashboard.accounts import administration, api_tokens, teams, users
 lazy from dashboard.accounts.forms import MAX_PASSWORD_LENGTH
-lazy from dashboard.accounts.models import Grant
+lazy from dashboard.accounts.models import ApiToken, Grant
 lazy from dashboard.core import lab
 
 ROLE = click.Choice(["guest", "viewer", "operator", "admin"])
@@ -61,7 +64,7 @@ _password_file = click.option(
 _grant_options = flags.combine(
     _username,
     click.argument("permission"),
-    click.option("--group", is_flag=True, help="USERNAME is a group."),
+    click.option("--group", is_flag=True, help="Take USERNAME as the name of a group, not of a user."),
     click.option("--path", default="/", metavar="PATH", help="Limit to this znode and its descendants."),
     click.option(
         "--cluster",
@@ -75,8 +78,12 @@ _grant_options = flags.combine(
 
 
 @_action("zooscope users list")
-def _list() -> None:
+@flags.report_format
+def _list(report_format: str) -> None:
     """List users with their roles, permissions and tokens."""
+    if report_format == "json":
+        write_json(msgspec.to_builtins(administration.build_directory(lambda cluster: True)))
+        return
 
     def print_grants(grantee: User | Group) -> None:
         for grant in Grant.objects.filter(**users.grantee_fields(grantee)).order_by("prefix", "permission"):
@@ -99,7 +106,14 @@ def _list() -> None:
 
 @_action("zooscope users add ann --role admin")
 @click.argument("username")
-@click.option("--role", type=ROLE, default="guest", show_default=True, help="Initial role. A guest sees no values.")
+@click.option(
+    "--role",
+    type=ROLE,
+    default="guest",
+    show_default=True,
+    help="A guest sees everything but values, and a viewer those too. An operator can also change znodes, and an "
+    "admin can also manage users, alert rules and the ensemble's members.",
+)
 @click.option("--group", "groups", multiple=True, metavar="GROUP", help="Add the user to a group. Repeatable.")
 @_password_file
 def _add(username: str, role: str, groups: tuple[str, ...], password_file: str) -> None:
@@ -117,7 +131,7 @@ def _add(username: str, role: str, groups: tuple[str, ...], password_file: str) 
 @_action("zooscope users password ann")
 @_username
 @_password_file
-@click.option("--remove", is_flag=True, help="Remove the password and release the account for single sign-on.")
+@click.option("--remove", is_flag=True, help="Remove the password, so that single sign-on can take over the account.")
 def _password(username: str, password_file: str, remove: bool) -> None:
     """Set a password, sign the user out and revoke their tokens."""
     if remove and password_file:
@@ -141,8 +155,8 @@ def _role(usernames: tuple[str, ...], role: str) -> None:
 
 
 @_action("zooscope users add-group payments ann bob")
-@_group
-@click.argument("usernames", nargs=-1, metavar="[USERNAME]...")
+@click.argument("group")
+@click.argument("usernames", nargs=-1, metavar="[USERNAME]...", shell_complete=complete_account)
 def _add_group(group: str, usernames: tuple[str, ...]) -> None:
     """Create a group for a team, optionally with members. They get whatever is granted to the group."""
     for username in usernames:
@@ -229,7 +243,14 @@ def _revoke(username: str, permission: str, group: bool, path: str, cluster: str
 @_action("zooscope users token ann --name backup --scope subtree.export")
 @_username
 @click.option("--name", default="created with the CLI", help="Label shown in the list of tokens.")
-@click.option("--scope", multiple=True, metavar="PERMISSION", help="A permission, 'write' or 'manage'. Repeatable.")
+@click.option(
+    "--scope",
+    multiple=True,
+    metavar="PERMISSION",
+    help="What the token may do besides reading, if its user may too. Repeatable. 'write' creates, edits and "
+    "deletes znodes. 'manage' also restores, moves, copies, imports and exports them, and changes their ACLs. "
+    f"The single permissions are: {', '.join(PERMISSIONS)}.",
+)
 @click.option("--days", type=int, help="Days until it expires, instead of 30, or 1 for a login link's account.")
 def _token(username: str, name: str, scope: tuple[str, ...], days: int | None) -> None:
     """Create an API token and print it. Without --scope, it is read-only."""
@@ -237,6 +258,23 @@ def _token(username: str, name: str, scope: tuple[str, ...], days: int | None) -
     click.echo(secret)
     if not scope:
         click.echo("The token is read-only because no --scope was given.", err=True)
+
+
+@_action("zooscope users revoke-token zs_Ab3x9")
+@click.argument("token")
+def _revoke_token(token: str) -> None:
+    """Revoke one API token. TOKEN is its first eight characters, as 'zooscope users list' shows them, or its ID."""
+    is_id = token.isascii() and token.isdigit() and len(token) < 19
+    selected = ApiToken.objects.filter(pk=int(token)) if is_id else ApiToken.objects.filter(prefix=token[:8])
+    matches = [match for match in selected.select_related("user") if api_tokens.get_state(match) == "active"]
+    if not matches:  # The argument is not quoted, because it can be a whole token.
+        raise click.ClickException("No active token matches. 'zooscope users list' shows the active ones.")
+    if len(matches) > 1:
+        choices = ", ".join(f"{match.pk} ({match.name} of {match.user.get_username()})" for match in matches)
+        raise click.ClickException(f"Several tokens start with these characters. Pass one of their IDs: {choices}.")
+    (match,) = matches
+    api_tokens.revoke(match.user, match.pk, get_audit_actor())
+    click.echo(f"Revoked the token {api_tokens.format_label(match)} of {match.user.get_username()}.")
 
 
 @_action("zooscope users deactivate bob")

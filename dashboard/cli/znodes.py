@@ -37,6 +37,7 @@ from dashboard.cli.output import (
 )
 from dashboard.cli.reporting import Progress, escape
 from dashboard.cli.terminal import style_diff
+from dashboard.cli.subtrees import Search, write_values
 from dashboard.core.cli_command import LOCAL_CLI_COMMAND
 from dashboard.decoding import syntax
 from dashboard.decoding.declarations import decode_stored
@@ -50,6 +51,13 @@ file_option = click.option(
     "--file", type=click.File("rb"), metavar="FILE", help="Read the data from a file, or from stdin with -."
 )
 allow_empty_option = click.option("--allow-empty", is_flag=True, help="Accept empty data from stdin or another pipe.")
+
+# Importing the decoders would slow down the start of each command. A test compares this list with them.
+DECODERS = (
+    "json, xml, yaml, properties, text, gzip, zlib, snappy, base64, hex, msgpack, cbor, url, java, protobuf, "
+    "thrift, number, text-utf-16le, text-utf-16be, text-gbk, text-gb18030, text-big5, text-shift_jis, text-euc-jp, "
+    "text-euc-kr, text-windows-1251, text-koi8-r, text-windows-1250, text-windows-1252, text-latin1, raw"
+)
 
 # The names that zkCli prints, in its order.
 STAT_LABELS = {
@@ -101,6 +109,9 @@ def tree(znode: Znode, **filters: object) -> None:
 @options.syntax
 @options.older_than
 @click.option("--min-children", type=click.IntRange(0), metavar="N", help="Select znodes with at least N children.")
+@click.option(
+    "--ephemeral", is_flag=True, help="Select ephemeral znodes. The last column is the session that owns each."
+)
 @click.option("--max-depth", "depth", type=click.IntRange(0), metavar="N", help="Descend at most N levels.")
 @options.at
 def find(znode: Znode, **filters: object) -> None:
@@ -112,31 +123,18 @@ def _find(
     znode: Znode, filters: Json, write_text: Callable[[list[Json]], None], *, lists_children: bool = False
 ) -> None:
     """Print the matches. Then raise an error if some znodes could not be examined."""
-    api = Api(znode.cluster)
-    after = ""
+    search = Search(znode, filters)
     found: list[Json] = []
-    omitted_count = 0
-    stale_since = None
-    query = filters | {"list_all": options.get_flags().list_all or None, "allow_stale": options.allows_stale()}
     with Progress() as progress:
-        while True:
-            page = api.get("/find", path=znode.path, after=after, **query)
-            found += [each for each in page["znodes"] if not lists_children or each["path"] != znode.path]
-            omitted_count += page["omitted_count"]
-            stale_since = page["stale_since"] or stale_since
-            if not (after := page["next"]):
-                break
+        for page in search.read_pages():
+            found += [each for each in page if not lists_children or each["path"] != znode.path]
             progress.show_line(f"Found {format_count(len(found), 'znode')} so far")
     if lists_children:
         _sort_contenders(found)
     (write_json if is_json() else write_text)(found)
-    warn_if_stale(stale_since)
     if filters.get("data") and (not found or sys.stderr.isatty()):
         note("Compressed and Base64 values are not decoded for the search.")
-    if omitted_count:
-        omitted = format_count(omitted_count, "znode")
-        verb = "read or date" if filters.get("older_than_seconds") else "read"
-        raise click.ClickException(f"The list may be incomplete, because Zooscope cannot {verb} {omitted}.")
+    search.finish()
 
 
 def _sort_contenders(children: list[Json]) -> None:
@@ -161,18 +159,38 @@ def _write_table(znodes: list[Json]) -> None:
     )
 
 
-@options.command("zooscope get /configs/books/solrconfig.xml --at 14:05 >solrconfig.xml", reads_stale=True)
+@options.command(
+    "zooscope get /configs/books/solrconfig.xml --at 14:05 >solrconfig.xml",
+    "zooscope get -r /config | grep orders-db",
+    lists=True,
+    reads_stale=True,
+)
 @options.znode
 @options.at
-@click.option("--as", "decoder", metavar="DECODER", help="Use this decoder instead of detecting the format.")
+@click.option(
+    "-r",
+    "--recursive",
+    is_flag=True,
+    help="Also print the values of the descendants. In a pipe, each line starts with its znode's path and a tab.",
+)
+@click.option(
+    "--as",
+    "decoder",
+    metavar="DECODER",
+    help=f"Decode the data as this format instead of detecting it: {DECODERS}, or the name of a plugin.",
+)
 @click.option("--raw", is_flag=True, help="Do not decode the data on a terminal either. It is still escaped there.")
-def get(znode: Znode, at: int | None, decoder: str | None, raw: bool) -> None:
+def get(znode: Znode, at: int | None, recursive: bool, decoder: str | None, raw: bool) -> None:
     """Print the data of a znode: decoded on a terminal or with --as or --format, and otherwise its exact bytes."""
     if raw and (decoder or is_json()):
         raise click.UsageError("--raw cannot be combined with --as or --format json.")
+    is_decoded = not raw and bool(sys.stdout.isatty() or decoder or options.get_flags().format)
+    if recursive:
+        write_values(znode, at, (decoder or "auto") if is_decoded else "")
+        return
     api = Api(znode.cluster)
     query = {"path": znode.path, "at": at, "allow_stale": options.allows_stale()}
-    if raw or not (sys.stdout.isatty() or decoder or options.get_flags().format):
+    if not is_decoded:
         with api.open("GET", "/data", **query) as response:
             warn_if_stale(response.headers.get("Zooscope-Stale-Since"))
             data = response.data
@@ -257,7 +275,7 @@ def get_acl(znode: Znode) -> None:
 @options.znode
 @click.argument("entries", type=parse_acl, metavar="ACL")
 @click.option("--version", type=int, metavar="N", help="Fail unless the znode has this ACL version.")
-@click.option("-r", "-R", "--recursive", is_flag=True, help="Also change the descendants.")
+@click.option("-r", "-R", "--recursive", is_flag=True, help="Also replace the ACLs of all descendants.")
 def set_acl(znode: Znode, entries: list[Json], version: int | None, recursive: bool) -> None:
     """Replace the ACL of a znode. ACL is SCHEME:ID:PERMISSIONS, or several of those separated by commas.
 
@@ -313,7 +331,14 @@ acl = click.Group("acl", [get_acl, set_acl], help="Print or change ACLs.", epilo
     metavar="DURATION",
     help="Let ZooKeeper delete it once it has no children and was not written for this long, such as 1h.",
 )
-@click.option("--acl", "entries", type=parse_acl, metavar="ACL", help="Use this ACL instead of the parent's.")
+@click.option(
+    "--acl",
+    "entries",
+    type=parse_acl,
+    metavar="ACL",
+    help="Use this ACL instead of the parent's, such as world:anyone:r,ip:10.0.0.0/8:cdrwa. The letters allow to "
+    "create and delete children, and to read, write and administer the znode.",
+)
 @click.option("-p", "--parents", is_flag=True, help="Also create missing parents.")
 def create(
     znode: Znode,
@@ -517,13 +542,27 @@ def _check_version(current: Json, version: int | None, hint: str = "") -> Json:
 @options.znode
 @version_option
 @click.option("-r", "--recursive", is_flag=True, help="Also delete descendants.")
-@click.option("--include-changes", is_flag=True, help="With -r, also delete what changes after the dry run.")
+@click.option(
+    "--include-changes",
+    is_flag=True,
+    help="With -r, also delete the znodes that are created or written after the preview, instead of stopping.",
+)
 @options.name
 @options.syntax
 @options.older_than
 @click.option("--keep-newest", type=click.IntRange(1), metavar="N", help="Keep the N newest matches of each parent.")
-@click.option("--depth", type=click.IntRange(1), metavar="N", help="Filter N levels below PATH.  [default: 1]")
-@click.option("--include-ephemerals", flag_value=True, default=None, help="Let the filter select ephemeral znodes.")
+@click.option(
+    "--depth",
+    type=click.IntRange(1),
+    metavar="N",
+    help="Apply the filter to the znodes N levels below PATH.  [default: 1]",
+)
+@click.option(
+    "--include-ephemerals",
+    flag_value=True,
+    default=None,
+    help="Let the filter also select ephemeral znodes, such as held locks.",
+)
 def rm(znode: Znode, version: int | None, recursive: bool, include_changes: bool, **filters: Any) -> None:
     """Delete a znode or a subtree. With a filter, keep PATH and delete its matching children."""
     answers = options.get_flags().answers

@@ -18,6 +18,7 @@ from zkbridge.protocol import (
     history,
     lab,
     message_diagram,
+    polling,
     problems,
     recording,
     restrictions,
@@ -148,6 +149,7 @@ ZNODE_READ = _declare(
     value_rules.ONE_ZNODE,
     timeout_seconds=TRANSFER_TIMEOUT_SECONDS,
 )
+ZNODE_POLL = _declare("znode.poll", polling.PollZnode, polling.PolledZnode, value_rules.POLLED_ZNODE)
 IDENTITY_USE = _declare(
     "identity.use",
     editing.UseIdentity,
@@ -222,6 +224,7 @@ SESSION_ACTIVITY_READ = _declare(
 )
 
 # Sessions
+SESSIONS_LIST = _declare("sessions.list", sessions.ListSessions, sessions.SessionList, value_rules.SESSION_LIST)
 SESSIONS_ENDED = _declare("sessions.ended", sessions.ReadEndedSessions, sessions.EndedSessions, NO_VALUES)
 SESSION_PREVIEW = _declare("session.preview", sessions.PreviewExpiry, sessions.ExpiryPreview, NO_VALUES)
 SESSION_EXPIRE = _declare(
@@ -309,6 +312,7 @@ ALERTS_NOTIFY = _declare(
 
 # Overview
 NODE_DISMISS = _declare("node.dismiss", lab.Target, Message, NO_VALUES, "node.dismiss")
+APPLICATION_POLL = _declare("application.poll", polling.PollLeader, polling.PolledLeader, NO_VALUES)
 APPLICATION_TABLE = _declare(
     "application.table",
     application_tables.ReadTable,
@@ -375,7 +379,7 @@ NEEDS_MIRROR: dict[Command[Any, Any], str] = {
     **dict.fromkeys((HISTORY_SESSION_CHANGES, SESSION_ACTIVITY_LIST, SESSION_ACTIVITY_READ), "The history"),
     **dict.fromkeys((HISTORY_TOPIC, RECORDING_READ, RECORDING_OVERVIEW, RECORDING_TREE), "Time travel"),
     **dict.fromkeys((SESSION_PREVIEW, SESSION_EXPIRE), "Expiring a session"),
-    APPLICATION_TABLE: "Application monitoring",
+    **dict.fromkeys((APPLICATION_POLL, APPLICATION_TABLE), "Application monitoring"),
     HEALTH_SCAN: "This scan",
 }
 

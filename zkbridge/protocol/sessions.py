@@ -1,5 +1,7 @@
 """The ``sessions`` and ``session`` topics, and the commands that expire sessions and list watches."""
 
+import contextlib
+from ipaddress import ip_address
 from typing import Annotated, Literal
 
 from msgspec import Meta
@@ -7,6 +9,7 @@ from msgspec import Meta
 from zkbridge.protocol.base import (
     INTERNAL,
     Actor,
+    AllowStale,
     ErrorInfo,
     Hex,
     Message,
@@ -21,6 +24,7 @@ from zkbridge.protocol.base import (
 from zkbridge.protocol.ensemble import Role
 from zkbridge.protocol.events import Event
 from zkbridge.protocol.groups import GroupKind
+from zkbridge.protocol.prefixes import EVERYWHERE, Readable
 
 SessionEndCause = Literal["", "closed", "expired", "ended", "disconnected"]
 
@@ -32,13 +36,25 @@ SessionCoverage = Literal["all", "connected", ""]
 # viewing past states. Reading the totals from this page therefore causes no extra work.
 SESSIONS_FIRST_PAGE = "sessions?offset=0&limit=50"
 
+MAX_SESSIONS_PER_PAGE = 1_000
+MAX_SELECTED_SESSIONS = 100
 MAX_ENDED_SESSIONS_PER_PAGE = 1_000
+MAX_LISTED_WATCHERS = 10_000
 
 
 LEARNER_ADVICE = (
     'To enable it, set `learner = "plain"` in the configuration, and restart. For a cluster that was added in the '
     "browser, edit `state/clusters/zooscope.toml` in the home directory. See `zooscope docs clusters`."
 )
+
+
+def is_at_host(client: str, host: str) -> bool:
+    """Return whether the address ``client``, which ends with a port, is at ``host``."""
+    client_host, host = client.rpartition(":")[0].strip("[]"), host.strip("[]")
+    if ":" in host:
+        with contextlib.suppress(ValueError):  # Java does not abbreviate IPv6 addresses.
+            return ip_address(client_host) == ip_address(host)
+    return client_host == host
 
 
 class GroupRole(Message, frozen=True):
@@ -237,6 +253,47 @@ class Sessions(Message, frozen=True):
     """When ``hosts`` was last counted, if a server has stopped listing its connections since."""
 
 
+class ListSessions(Request, frozen=True):
+    """``sessions.list``: list the live sessions that match all filters, in the order of their IDs."""
+
+    host: Annotated[str, Meta(max_length=200)] = ""
+    """Only the sessions of clients at this IP address."""
+    path: Path = ""
+    """Only the sessions that own an ephemeral znode at or under this path. This fails in on-demand mode."""
+    text: Annotated[str, Meta(max_length=200)] = ""
+    """Part of a name, an address, an ID or the path of an ephemeral znode. Case is ignored."""
+    session: Annotated[list[SessionId], Meta(max_length=MAX_SELECTED_SESSIONS)] = []
+    """Only these sessions."""
+    after: OptionalHex = ""
+    """The `next` cursor of the previous page."""
+    limit: Annotated[int, Meta(ge=1, le=MAX_SESSIONS_PER_PAGE)] = MAX_SESSIONS_PER_PAGE
+    """The page size."""
+    allow_stale: AllowStale = False
+    readable: Annotated[Readable, INTERNAL] = EVERYWHERE
+
+
+class SessionList(Message, frozen=True):
+    sessions: list[Session]
+    next: OptionalHex
+    """Pass this value as `after` to get the next page. Empty on the last page."""
+    total: int
+    """The number of known sessions, regardless of the filters."""
+    hosts: list[ClientHost]
+    """The five hosts with the most connected sessions, regardless of the filters."""
+    lists_connections: bool
+    """Whether every server lists its connections. If not, sessions without ephemeral znodes may be missing."""
+    is_on_demand: bool = False
+    """Whether the ephemeral znodes and the roles are unknown, because Zooscope does not have the whole tree."""
+    is_stale: bool = False
+    """Whether this is the last known state, because the ensemble is unavailable."""
+    limitations: str = ""
+    """A message that says what the servers do not report, and which setting would make them report it."""
+    listed_at: Ms | None = None
+    """The time of the oldest list of connections, if that is over 5 s ago. Long lists are polled rarely."""
+    churn: SessionChurn | None = None
+    """How many sessions ended recently."""
+
+
 class GroupImpact(Message, frozen=True):
     """The impact of expiring a session on one group."""
 
@@ -331,6 +388,8 @@ class ReadWatches(Request, frozen=True):
     """Only the watches on this znode."""
     session: OptionalHex = ""
     """Only the watches of this session."""
+    limit: Annotated[int, Meta(ge=1, le=MAX_LISTED_WATCHERS)] = 200
+    """The most sessions to list for one znode, and the most znodes for one session."""
 
 
 class WatchSource(Message, frozen=True):

@@ -18,7 +18,9 @@ class ReadUsage(Request, frozen=True):
     scan: bool = False
     """Required in on-demand mode, where counting makes a server scan its whole tree several times."""
     path: ZnodePath = "/"
-    """Where the scan starts. It applies only in on-demand mode."""
+    """The subtree to measure."""
+    only_sizes: bool = False
+    """Leave out the changes, which is faster, and also list the 20 largest children of `path`."""
 
 
 class Writer(Message, frozen=True):
@@ -55,7 +57,7 @@ class SubtreeUsage(Message, frozen=True):
     writers: list[Writer] = []
     """The five sessions with the most writes in the requested time range."""
     is_lower_bound: bool = False
-    """Whether a scan counted only some of the znodes."""
+    """Whether only some of the znodes were counted, because others are unreadable or a scan reached a limit."""
 
 
 class UsageScan(Message, frozen=True):

@@ -21,8 +21,10 @@ from zkbridge.protocol.history import (
     ReadPastSubtree,
     ReadTopic,
 )
+from zkbridge.protocol.polling import PolledZnode, PollZnode
 from zkbridge.protocol.prefixes import Readable, is_covered
 from zkbridge.protocol.search import ReadSearch, SearchResults
+from zkbridge.protocol.sessions import ListSessions, SessionList
 from zkbridge.protocol.topics import add_limit, list_value_paths, parse_topic, remove_limit
 
 
@@ -85,6 +87,14 @@ VALUES_AT_PATH: ValueRule[Any, Any] = ValueRule(list_required_paths=lambda param
 ALL_VALUES: ValueRule[Any, Any] = ValueRule(list_required_paths=lambda params: ["/"])
 
 ONE_ZNODE = ValueRule[ReadZnode, ZnodeContents](withhold=_withhold_contents)
+
+POLLED_ZNODE = ValueRule[PollZnode, PolledZnode](
+    list_required_paths=lambda params: [] if params.data_length is None else [params.path]
+)
+
+SESSION_LIST = ValueRule[ListSessions, SessionList](
+    limit_request=lambda params, readable: replace(params, readable=readable)
+)
 
 CHANGES = ValueRule[ReadHistory, History](
     limit_request=lambda params, readable: replace(params, readable=readable), withhold=_withhold_changes

@@ -26,7 +26,14 @@ MAX_USERNAME_LENGTH = 150
 
 # These results list paths only for display, as topics do. Other results must be exact, or have limits of their own.
 _ABBREVIATED_COMMANDS = frozenset(
-    command.name for command in (calls.APPLICATION_TABLE, calls.SEARCH_READ, calls.SESSION_PREVIEW, calls.USAGE_READ)
+    command.name
+    for command in (
+        calls.APPLICATION_TABLE,
+        calls.SEARCH_READ,
+        calls.SESSIONS_LIST,
+        calls.SESSION_PREVIEW,
+        calls.USAGE_READ,
+    )
 )
 
 logger = logging.getLogger(__name__)

@@ -337,7 +337,7 @@ class ApplicationDetector:
         group_paths = {parent_of(path), *(group_path for group_path, _ in self._index.match_member(path, b""))}
         return not group_paths.isdisjoint(self._dirty)
 
-    def _is_brief_lock(self, path: str) -> bool:
+    def is_brief_lock(self, path: str) -> bool:
         """Return whether there is a generic lock at ``path``, none of whose contenders has lasted yet."""
         return path not in self._monitored_paths and self._new_contenders.are_alone_at(path)
 
@@ -556,7 +556,7 @@ class ApplicationDetector:
 
     def _read_group(self, path: str, previous_group: Group | None, now: Ms) -> Group | None:
         is_excluded = f"{path}/".startswith(_RESERVED_PREFIX) or _is_too_deep(path)
-        is_excluded |= previous_group is None and path not in self._retained_locks and self._is_brief_lock(path)
+        is_excluded |= previous_group is None and path not in self._retained_locks and self.is_brief_lock(path)
         if is_excluded or self._tree.get(path) is None or self.enclosing_application(path):
             self._reader.forget(path, now)
             return None
@@ -572,7 +572,7 @@ class ApplicationDetector:
             return False
         is_recognized = bool(group.kind)
         if is_recognized:
-            return not self._matches.get(path) or self._is_brief_lock(path)
+            return not self._matches.get(path) or self.is_brief_lock(path)
         return not _has_several_sessions(group)
 
     def _get_retention_ms(self, path: str) -> float:

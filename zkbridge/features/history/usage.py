@@ -18,12 +18,16 @@ from zkbridge.mirror.tree import Tree
 from zkbridge.model.hidden import PathFilter
 from zkbridge.model.observations import format_hex
 from zkbridge.model.subtree_sizes import PATHS_PER_STEP, SubtreeSizes
+from zkbridge.model.visibility import with_ancestors
 from zkbridge.model.znode import Znode, join, length_of, next_sequence_number
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Ms, Path
+from zkbridge.protocol.prefixes import covers
 from zkbridge.protocol.sessions import Session
 from zkbridge.protocol.usage import ReadUsage, SubtreeUsage, Usage, Writer
+from zkbridge.runtime.command_helpers import validate_path
 from zkbridge.runtime.dispatcher import Dispatcher
+from zkbridge.zookeeper.error_messages import shorten_path
 
 # The size of a znode in a snapshot, excluding its path and data: two lengths, an ACL reference and the Stat.
 ZNODE_OVERHEAD_BYTES = 76
@@ -35,7 +39,10 @@ MAX_LARGE_ZNODES = 100
 MAX_WIDE_PARENTS = 20
 MIN_WIDE_PARENT_CHILDREN = 100
 
+MAX_LARGE_CHILDREN = 20
+
 # A result is cached for this long, or for CACHE_TTL_COST_FACTOR times its computation time if that is longer.
+# The minimum protects the history, so it does not apply to a request for only the sizes.
 MIN_CACHE_TTL_SECONDS = 10.0
 CACHE_TTL_COST_FACTOR = 10
 
@@ -69,8 +76,8 @@ class UsageCommands:
         self._chroot_bytes = len(chroot.encode())
         self._lock = asyncio.Lock()
         self._access_version: tuple[int, frozenset[Path]] = (0, frozenset())
-        # Maps the requested number of hours to (expiry time, result).
-        self._cache: dict[int, tuple[float, Usage]] = {}
+        # Maps each request to (expiry time, result).
+        self._cache: dict[ReadUsage, tuple[float, Usage]] = {}
 
     def register(self, dispatcher: Dispatcher) -> None:
         # Finish the computation even if the request is canceled, so that its result is cached. Otherwise repeated
@@ -80,38 +87,48 @@ class UsageCommands:
     async def read(self, request: ReadUsage) -> Usage:
         if "/" not in self._tree:
             raise CommandError("not-live", "The usage is unknown, because the tree is not loaded.")
-        hours = request.hours
+        validate_path(request.path)
+        if request.path != "/" and self._tree.is_unreadable_at_or_above(request.path):
+            raise CommandError("acl-denied", f"Zooscope may not read {shorten_path(request.path)}.")
+        if request.path not in self._tree:
+            raise CommandError("no-znode", f"{shorten_path(request.path)} does not exist.")
         async with self._lock:  # Concurrent requests share one computation.
             access_version = (self._tree.generation, frozenset(self._tree.unreadable))
             if access_version != self._access_version:  # Cached results may name znodes that are now unreadable.
                 self._access_version = access_version
                 self._cache.clear()
-            expires_at, usage = self._cache.get(hours, (0.0, None))
+            expires_at, usage = self._cache.get(request, (0.0, None))
             if usage is None or expires_at < time.monotonic():
                 started_at = time.monotonic()
-                usage = await self._compute(hours)
+                usage = await self._compute(request)
                 if usage.problem is not None and usage.problem.code == HISTORY_LOADING_CODE:
                     return usage
                 now = time.monotonic()
-                self._cache.pop(hours, None)
-                ttl_seconds = max(MIN_CACHE_TTL_SECONDS, CACHE_TTL_COST_FACTOR * (now - started_at))
-                self._cache[hours] = (now + ttl_seconds, usage)
+                self._cache.pop(request, None)
+                min_ttl_seconds = 0 if request.only_sizes else MIN_CACHE_TTL_SECONDS
+                ttl_seconds = max(min_ttl_seconds, CACHE_TTL_COST_FACTOR * (now - started_at))
+                self._cache[request] = (now + ttl_seconds, usage)
                 if len(self._cache) > MAX_CACHE_ENTRIES:
                     del self._cache[next(iter(self._cache))]
             return usage
 
-    async def _compute(self, hours: int) -> Usage:
+    async def _compute(self, request: ReadUsage) -> Usage:
+        hours, root = request.hours, request.path
         now = self._clock()
         error_info = None
         stats = None
-        sizes = TreeSizes(self._tree, self._chroot_bytes)
+        sizes = TreeSizes(self._tree, self._chroot_bytes, root)
         await sizes.measure()
+        if request.only_sizes:
+            paths = sorted({*sizes.notable_paths, *sizes.list_largest_children()} - {root})
+            root_usage, *subtrees = (self._build_subtree_usage(path, sizes, None, {}) for path in (root, *paths))
+            return Usage(now, root_usage, subtrees)
         try:
             first_ms = int(now - hours * HOUR_MS) if hours else 0
             stats = await self._history.read_write_stats(
                 ReadWriteStats(
                     first_ms,
-                    paths=list(sizes.notable_paths),
+                    paths=list(sizes.notable_paths if root == "/" else {root, *sizes.notable_paths}),
                     znode_overhead_bytes=ZNODE_OVERHEAD_BYTES + self._chroot_bytes,
                 )
             )
@@ -124,15 +141,16 @@ class UsageCommands:
         subtrees = [
             self._build_subtree_usage(path, sizes, writes_by_path.get(path), live_sessions)
             for path in sorted({*sizes.notable_paths, *writes_by_path})
-            if not self._hidden.hides(path)
+            if covers(root, path) and not self._hidden.hides(path)
         ]
+        root_writes = stats.total if stats and root == "/" else writes_by_path.get(root)
         since_ms = None
         if stats:
             requested_since_ms = now - hours * HOUR_MS if hours else 0.0
             since_ms = max(float(stats.since_ms), requested_since_ms)
         return Usage(
             now,
-            self._build_subtree_usage("/", sizes, stats.total if stats else None, live_sessions),
+            self._build_subtree_usage(root, sizes, root_writes, live_sessions),
             subtrees,
             since_ms,
             error_info,
@@ -150,6 +168,8 @@ class UsageCommands:
             subtree = SubtreeUsage(
                 path, True, *sizes.get_totals(path, znode), children, created_count if is_count_shown else None
             )
+        if path in sizes.incomplete_paths:
+            subtree = msgspec.structs.replace(subtree, is_lower_bound=True)
         if subtree_writes is None:
             return subtree
         writers = [_build_writer(writes, live_sessions.get(writes.session)) for writes in subtree_writes.writers]
@@ -176,10 +196,13 @@ class TreeSizes:
 
     Attributes:
         notable_paths: The largest subtrees, and the parents with the most children.
+        incomplete_paths: The subtrees that have an unreadable znode.
     """
 
-    def __init__(self, tree: Tree, chroot_bytes: int) -> None:
+    def __init__(self, tree: Tree, chroot_bytes: int, root: Path = "/") -> None:
         self._tree = tree
+        self._root = root
+        self.incomplete_paths = with_ancestors(tree.unreadable)
         self._chroot_bytes = chroot_bytes
         self._bytes = SubtreeSizes()
         self._znodes = SubtreeSizes()
@@ -196,6 +219,12 @@ class TreeSizes:
             return size, znodes
         return size + self._znode_bytes(path, znode.data_length), znodes + 1
 
+    def list_largest_children(self) -> list[Path]:
+        """Return the root's largest children. Of those without children, only the `MAX_LARGE_ZNODES` can be listed."""
+        totals, prefix = self._bytes.totals, join(self._root, "")
+        children = (path for path in totals if path.startswith(prefix) and path.rfind("/") == len(prefix) - 1)
+        return nlargest(MAX_LARGE_CHILDREN, (path for path in children if path != "/"), key=totals.__getitem__)
+
     def _znode_bytes(self, path: Path, length: int) -> int:
         return ZNODE_OVERHEAD_BYTES + self._chroot_bytes + len(path.encode()) + length
 
@@ -205,6 +234,8 @@ class TreeSizes:
         widest = list[tuple[int, Path]]()
         scanned_count = 0
         for parent in tree.parents():
+            if not covers(self._root, parent):
+                continue
             children = tree.children(parent)
             names = list(children)
             packed = list(children.values())

@@ -89,6 +89,7 @@ class SessionsFeature:
 
     def attach(self, services: Services, records: RecordStore, reader: Reader) -> None:
         self.persist(records)
+        services.dispatcher.register(calls.SESSIONS_LIST, self.topics.list_sessions)
         services.dispatcher.register(calls.SESSIONS_ENDED, self._read_ended)
         connection = services.connection
         expiry_commands = SessionExpiryCommands(

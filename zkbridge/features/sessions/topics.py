@@ -31,20 +31,24 @@ from zkbridge.model.observations import (
 from zkbridge.model.text import format_count
 from zkbridge.model.transaction_size import MAX_CLOSE_SESSION_BYTES, close_session_bytes
 from zkbridge.protocol import topics
-from zkbridge.protocol.base import ErrorInfo, Ms
-from zkbridge.protocol.prefixes import Readable, is_covered
+from zkbridge.protocol.base import CommandError, ErrorInfo, Ms
+from zkbridge.protocol.prefixes import Readable, covers, is_covered
 from zkbridge.protocol.sessions import (
     ClientHost,
     EndedSession,
     ExpiryPreview,
     GroupImpact,
     GroupRole,
+    ListSessions,
     Session,
     SessionCoverage,
+    SessionList,
     Sessions,
+    is_at_host,
 )
 from zkbridge.protocol.status import explain_needs_mirror
 from zkbridge.protocol.topics import InvalidTopicError, Topic
+from zkbridge.runtime.command_helpers import validate_path
 from zkbridge.runtime.signals import Signal
 
 # How many ephemeral znodes and roles the session list shows for each session.
@@ -285,6 +289,52 @@ class SessionTopics:
             hosts=self._hosts,
             hosts_counted_at=None if registry.lists_connections else self._hosts_counted_at,
         )
+
+    async def list_sessions(self, request: ListSessions) -> SessionList:
+        """Handle ``sessions.list``. Unlike the topic's offset, its cursor skips no session if others end meanwhile."""
+        status, registry = self._own_status, self._registry
+        if request.path:
+            validate_path(request.path)
+        if request.path and status.on_demand:
+            error = explain_needs_mirror("Finding sessions by path")
+            raise CommandError(error.code, error.message, error.hint)
+        is_stale = not status.is_connected or status.state == "read-only"
+        if is_stale and not request.allow_stale:
+            raise CommandError("not-live", "The sessions are unknown, because Zooscope has no current state.")
+        if request.path and self._tree.is_unreadable_at_or_above(request.path):
+            raise CommandError("acl-denied", "The owners are unknown, because Zooscope may not read this path.")
+        rows = sorted(self._select_rows(request), key=lambda row: row.tracked.session)
+        sessions = [self._build_session(row, format_hex(row.tracked.session)) for row in rows[: request.limit]]
+        return SessionList(
+            sessions=sessions,
+            next=sessions[-1].id if len(rows) > len(sessions) else "",
+            total=len(self._all_rows()),
+            hosts=self._hosts if registry.lists_connections else [],
+            lists_connections=registry.lists_connections and registry.has_responded,
+            is_on_demand=status.on_demand is not None,
+            is_stale=is_stale,
+            limitations=registry.missing,
+            listed_at=registry.old_list_at,
+            churn=self.churn.value,
+        )
+
+    def _select_rows(self, request: ListSessions) -> list[SessionRow]:
+        rows = self._all_rows()
+        if request.after:
+            after = parse_hex(request.after)
+            rows = [row for row in rows if row.tracked.session > after]
+        if selected := set(map(parse_hex, request.session)):
+            rows = [row for row in rows if row.tracked.session in selected]
+        if request.host:
+            rows = [row for row in rows if is_at_host(row.tracked.client, request.host)]
+        if request.text:
+            rows = [row for row in rows if self._matches_text(row, request.text.lower(), request.readable)]
+        if request.path:
+            owners = self._owners
+            rows = [
+                row for row in rows if any(covers(request.path, path) for path in owners.get(row.tracked.session, ()))
+            ]
+        return rows
 
     def _count_hosts(self) -> list[ClientHost]:
         servers_by_host: dict[str, Counter[str]] = {}

@@ -18,7 +18,6 @@ from zkbridge.zookeeper.command_client import CommandClient
 from zkbridge.zookeeper.watches import WatchListing, WatchReader
 
 MAX_ENTRIES = 1_000  # The result lists at most this many znodes and this many sessions.
-MAX_ITEMS_PER_ENTRY = 200  # The limit on the sessions listed per znode, and on the znodes listed per session.
 MAX_TOTAL_PATH_CHARACTERS = 300_000  # Keeps the result within one WebSocket frame.
 YIELD_EVERY_PATHS = 100  # Yield this often, so that a long listing does not block the event loop.
 
@@ -76,9 +75,7 @@ class WatchCommands:
         session_filter = parse_session_id(request.session) if request.session else 0
         listing = await self._reader.get_listing()
         by_path = await self._merge_servers(listing, request.path, session_filter, is_shown)
-        return await self._build_result(
-            listing, by_path, is_shown, notes, is_unfiltered=not (request.path or session_filter)
-        )
+        return await self._build_result(listing, by_path, is_shown, notes, request)
 
     async def _merge_servers(
         self, listing: WatchListing, path_filter: Path, session_filter: int, is_shown: IsShown
@@ -103,8 +100,7 @@ class WatchCommands:
         by_path: dict[Path, set[int]],
         is_shown: IsShown,
         notes: list[str],
-        *,
-        is_unfiltered: bool,
+        request: ReadWatches,
     ) -> Watches:
         """Build the result. An unfiltered query also updates the watch counts in the session list."""
         by_session: dict[int, list[Path]] = {}
@@ -113,7 +109,7 @@ class WatchCommands:
                 await asyncio.sleep(0)
             for session in by_path[path]:
                 by_session.setdefault(session, []).append(path)
-        if is_unfiltered:
+        if not (request.path or request.session):
             reporting_server_ids = frozenset(
                 server.member.id for server in listing.servers if server.watchers is not None
             )
@@ -124,16 +120,16 @@ class WatchCommands:
         remaining_characters = MAX_TOTAL_PATH_CHARACTERS
         for path in sorted(by_path)[:MAX_ENTRIES]:
             sessions = sorted(by_path[path])
-            remaining_characters -= len(path) + _SESSION_ID_CHARACTERS * min(len(sessions), MAX_ITEMS_PER_ENTRY)
+            remaining_characters -= len(path) + _SESSION_ID_CHARACTERS * min(len(sessions), request.limit)
             if remaining_characters < 0:
                 break
-            paths[path] = Watchers(len(sessions), [format_hex(session) for session in sessions[:MAX_ITEMS_PER_ENTRY]])
+            paths[path] = Watchers(len(sessions), [format_hex(session) for session in sessions[: request.limit]])
         return Watches(
             at=listing.at,
             duration_ms=listing.duration_ms,
             servers=self._list_sources(listing, is_shown),
             paths=paths,
-            sessions=self._list_sessions(by_session, known_sessions),
+            sessions=self._list_sessions(by_session, known_sessions, request.limit),
             znodes=len(by_path),
             watchers=len(by_session),
             watches=sum(map(len, by_path.values())),
@@ -141,7 +137,7 @@ class WatchCommands:
         )
 
     def _list_sessions(
-        self, by_session: dict[int, list[Path]], known_sessions: dict[int, Session]
+        self, by_session: dict[int, list[Path]], known_sessions: dict[int, Session], limit: int
     ) -> dict[Hex, SessionWatches]:
         entries = {}
         remaining_characters = MAX_TOTAL_PATH_CHARACTERS
@@ -149,7 +145,7 @@ class WatchCommands:
         for session in sorted(by_session, key=lambda session: (session not in named_sessions, session))[:MAX_ENTRIES]:
             paths = by_session[session]
             details = known_sessions.get(session)
-            listed = paths[:MAX_ITEMS_PER_ENTRY]
+            listed = paths[:limit]
             remaining_characters -= sum(map(len, listed)) + _SESSION_ENTRY_CHARACTERS
             if remaining_characters < 0:
                 break

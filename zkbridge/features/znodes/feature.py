@@ -17,6 +17,7 @@ from zkbridge.features.znodes.on_demand.reader import JOB_READS_PER_SECOND, VIEW
 from zkbridge.features.znodes.on_demand.search import WalkingSearch
 from zkbridge.features.znodes.on_demand.subtrees import OnDemandSubtrees
 from zkbridge.features.znodes.on_demand.usage import UsageScanner
+from zkbridge.features.znodes.polling import PollCommands
 from zkbridge.features.znodes.previews_topic import build_previews
 from zkbridge.features.znodes.publishing import PublishedTopics
 from zkbridge.features.znodes.search_query import SearchCommand
@@ -158,6 +159,7 @@ class ZnodesFeature:
             on_acl_change=connection.mirror.reread,
             get_mirrored=tree.get,
         ).register(dispatcher)
+        PollCommands(self._context, viewer_reader, self._detector, subtrees.catch_up).register(dispatcher)
         ImpersonationCommand(client, hidden, connection.config.tls).register(dispatcher)
         SearchCommand(client, tree, connection.config.preview_bytes, subtrees.catch_up, last_known).register(dispatcher)
         BatchWriteCommands(client, connection.mirror.policy.on_job_step, connection.mirror.reread).register(dispatcher)

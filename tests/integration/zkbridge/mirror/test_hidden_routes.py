@@ -64,6 +64,9 @@ def requests_for(path: str) -> list[ApiRequest]:
             ("GET", f"/api/{endpoint}?path={quoted}", None)
             for endpoint in (
                 "znodes",
+                "znodes/poll",
+                "applications/poll",
+                "sessions",
                 "acl",
                 "data",
                 "find",

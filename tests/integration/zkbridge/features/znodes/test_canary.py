@@ -162,6 +162,8 @@ UNVARIED_PARAMETERS = {
     *("acl", "allow_stale", "as", "data", "gaps", "ephemerals", "wait", "buckets", "member", "owners"),
     *("depth", "pattern", "syntax", "older_than_seconds", "min_children", "list_all", "inline_errors"),
     *("routine", "author", "znodes", "only_own", "only_changes"),
+    *("host", "ephemeral", "sync", "only_sizes"),
+    *("with_data", "data_length"),  # They add values, so `read_everything` has URLs of its own for them.
     "previous",  # It adds values, so `read_everything` has a URL of its own for it.
     "values",  # It chooses an invite link.
     "cluster",  # There is only one.
@@ -432,6 +434,10 @@ class Deployment:
         urls["/api/export"] += [f"/api/export?path={root}&before=0x7fffffffffffffff" for root in ("/", *roots)]
         urls["/api/history"] += ["/api/history?path=/&recursive=true&limit=1000&previous=true"]
         urls["/api/find"] += [f"/api/find?path=/&data=e&at={at}" for at in self.timestamps_ms[1:]]
+        urls["/api/find"] += [f"/api/find?path=/&with_data=true{at}" for at in ("", f"&at={self.timestamps_ms[-1]}")]
+        urls["/api/znodes/poll"] += [
+            f"/api/znodes/poll?path={area.child}&data_length={len(area.marker('value'))}" for area in areas
+        ]
         urls[RECORDING_FILE] = [
             f"{RECORDING_FILE}?from={since}&to={self.timestamps_ms[-1]}&data={data}"
             for since in (self.timestamps_ms[0], self.timestamps_ms[-1] - 500)
