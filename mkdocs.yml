@@ -58,6 +58,7 @@ nav:
       - guide/reconfiguration.md
       - guide/sessions.md
       - guide/tracing.md
+      - guide/debug-a-client.md
   - Operations:
       - operations/clusters.md
       - operations/deployment.md

@@ -4,6 +4,7 @@ import time
 from ipaddress import ip_address
 
 import click
+from click.shell_completion import CompletionItem
 
 from dashboard.cli import options
 from dashboard.cli.api import Api, Json
@@ -63,7 +64,7 @@ def parse_host(text: str) -> str:
 def list_sessions(host: str | None, znode: Znode | None, ended: bool, since: int | None, until: int | None) -> None:
     """List the live sessions, oldest first, and then the hosts that have the most. This is the default command."""
     if ended and znode:
-        raise click.UsageError("--path cannot be used with --ended. Use 'zooscope history PATH --recursive'.")
+        raise click.UsageError("--path cannot be used with --ended. Use 'zooscope history /PATH --recursive'.")
     if not ended and (since or until):
         raise click.UsageError("--since and --until apply only to --ended.")
     api = Api(znode.cluster if znode else options.get_flags().cluster)
@@ -86,7 +87,8 @@ def list_sessions(host: str | None, znode: Znode | None, ended: bool, since: int
     _note_age(listing)
     # The owners of ephemeral znodes are known from the tree.
     if not listing["lists_connections"] and (host or not znode):
-        raise click.ClickException(f"The list may be incomplete. {listing.get('limitations', '')}".rstrip())
+        reason = listing.get("limitations", "Not every server has listed its connections.")
+        raise click.ClickException(f"The list may be incomplete. {reason}")
 
 
 def _note_age(listing: Json) -> None:
@@ -195,7 +197,7 @@ def _write_details(id: str, result: Json) -> None:
         "Expires": live.get("connected") is False and format_time(live.get("expires_at")),
         "Requests/s": live.get("requests_per_second"),
         "Roles": ", ".join(map(_format_role, live.get("roles", ()))),
-        "Verdict": traced.get("verdict") in ("right", "wrong") and traced["message"],
+        "Mistake": not ended and traced.get("verdict") == "wrong" and traced["message"],
     }
     write(*(f"{label + ':':<12}{value}" for label, value in fields.items() if value))
     _write_section(["EPHEMERAL ZNODE"], [[path] for path in result["ephemerals"] or ()])
@@ -238,9 +240,9 @@ def expire(id: str) -> None:
     client = " at ".join(session[name] for name in ("name", "client") if name in session)
     summary = [
         f"Session {id}{client and f' ({client})'} would be expired.",
-        *(f"{impact['group']}: {impact['message']}" for impact in preview.get("impacts", ()) if "message" in impact),
+        *(impact["message"] for impact in preview.get("impacts", ()) if "message" in impact),
         *preview.get("warnings", ()),
-        *(f"  {path}" for path in paths),
+        *(["It owns:", *(f"  {path}" for path in paths)] if paths else []),
     ]
     # With these, the expiry fails if the session has gained a znode or a role since the preview.
     request = {"ephemeral_count": ephemeral_count, "fingerprint": preview.get("fingerprint")}
@@ -257,6 +259,11 @@ class SessionCommands(click.Group):
         starts_with_option = bool(args) and args[0].startswith("-") and args[0] not in ctx.help_option_names
         is_default = starts_with_option or not (args or ctx.resilient_parsing)
         return super().parse_args(ctx, ["list", *args] if is_default else args)
+
+    def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
+        if incomplete.startswith("-"):
+            return list_sessions.shell_complete(ctx, incomplete)
+        return super().shell_complete(ctx, incomplete)
 
 
 sessions = SessionCommands(

@@ -59,6 +59,8 @@ def watches(znode: Znode | None, session: str | None) -> None:
             found[watch.path, watch.session, watch.kind] = watch  # The servers' lists can be some seconds older.
     _write_watches(api, [found[key] for key in sorted(found)], traced)
     note(*listing["notes"])
+    if traced:
+        note("For traced clients, the list also has child watches and fired watches.")
     if omitted_count := tracing.get("omitted_count"):
         note(f"The child watches and the fired watches of {omitted_count:,} traced clients are not shown.")
     if problems := [server for server in listing["servers"] if "problem" in server]:

@@ -76,6 +76,7 @@ PARTS: dict[str, Part] = {
     "capacity of one web process": capacity.run_rounds,
     **fairness.PARTS,
     "command line: get and ls": partial(command_line.run_rounds, "get /zookeeper/config", "ls /"),
+    "command line: nearest zkCli commands": command_line.run_nearest_command_rounds,
     "idle demo": idle.run_rounds,
     "idle pages": idle.run_page_rounds,
 }

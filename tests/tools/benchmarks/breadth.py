@@ -1,6 +1,7 @@
 """Time the client commands and their endpoints on a tree of a usual size, and on one of ten times that size.
 
-Directories and backups have parts of their own. The history has one write for each znode. These change the run:
+Directories and backups have parts of their own. The history has one write for each znode. The last rows run
+with one session for every 40 znodes. These change the run:
 
 - BREADTH_ZNODES: the usual size.
 - BREADTH_SHAPE: a key of `SHAPES`.
@@ -13,26 +14,33 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing
 from datetime import UTC, datetime
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from typing import NamedTuple
 
 import psutil
 from kazoo.client import KazooClient
+from kazoo.protocol.serialization import Create, Exists
+from kazoo.security import OPEN_ACL_UNSAFE
 
 from tests.support.ensemble import RunningEnsemble
+from tests.support.polling import wait_for
 from tests.support.trees import create_znodes
 from tests.support.zooscope import Zooscope
 from tests.tools.benchmarks.bare_loops import read_znodes, write_znodes
 from tests.tools.benchmarks.cleanup import wait_for_history
 from tests.tools.benchmarks.command_line import run_zkcli, time_seconds
-from tests.tools.benchmarks.ensemble import temporary_ensemble
+from tests.tools.benchmarks.ensemble import WATCH_LISTING, temporary_ensemble
 from tests.tools.benchmarks.metrics import Metric
+from tests.tools.benchmarks.registry import SESSION_TIMEOUT_MS, Connection
 from tests.tools.benchmarks.runner import Rounds, report_progress
+from zkbridge.sockets import raise_open_file_limit
 
 DEFAULT_ZNODE_COUNT = 2_000
 GROWTH = 10
+ZNODES_PER_SESSION = 40
 ROOT = "/app"
 NEW_ACL = "world:anyone:cdrwa,ip:127.0.0.1:r"
 
@@ -132,6 +140,11 @@ def list_rows(zooscope: Zooscope, hosts: str, leaf: str, early_ms: int, late_ms:
         Row("GET /find", get("find", path=ROOT, pattern="*m-777"), "GET /search"),
         Row("find --at", cli(f"find {ROOT} --name '*m-777' --at {early}"), READS),
         Row("find --data", cli(f"find {ROOT} --data ': 777,'"), READS),
+        Row("find --ephemeral", cli(f"find {ROOT} --ephemeral"), READS),
+        Row("get -r", cli(f"get -r {ROOT}"), READS),
+        Row("get -r, decoded", cli(f"get -r {ROOT} --format text"), READS),
+        Row("du", cli(f"du {ROOT}")),
+        Row("wait", cli(f"wait {leaf} --timeout 0")),
         Row("events", cli("events")),
         Row("history", cli(f"history {ROOT} -r")),
         Row("GET /history", get("history", **latest)),
@@ -168,6 +181,33 @@ def list_rows(zooscope: Zooscope, hosts: str, leaf: str, early_ms: int, late_ms:
     ]
 
 
+def list_session_rows(zooscope: Zooscope, hosts: str, count: int, cleanup: ExitStack) -> list[Row]:
+    """Return the rows that need ``count`` sessions. Each session owns a znode, and watches `ROOT`."""
+    host, _, port = hosts.rpartition(":")
+
+    @cache
+    def open_sessions() -> str:
+        raise_open_file_limit()
+        zooscope.cli.text("create /members")
+        for number in range(count):
+            connection = cleanup.enter_context(closing(Connection((host, int(port)))))
+            connection.send([Create(f"/members/{number}", b"", OPEN_ACL_UNSAFE, 1), Exists(ROOT, True)])
+        wait_for("the sessions are listed", lambda: len(zooscope.cli.json(f"sessions --host {host}")) > count, 180)
+        return str(zooscope.cli.paths("sessions --path /members/0")[0])
+
+    def run(line: str) -> None:
+        zooscope.cli.text(line.format(session=open_sessions()))
+
+    commands = {
+        "sessions": "sessions",
+        "sessions --path": "sessions --path /members/0",
+        "sessions show": "sessions show {session}",
+        "sessions expire": "sessions expire {session} --yes",
+        "watches": f"watches {ROOT}",
+    }
+    return [Row(name, partial(run, line), prepare=open_sessions) for name, line in commands.items()]
+
+
 def time_baselines(client: KazooClient, hosts: str, count: int, names: set[str]) -> dict[str, Cost]:
     paths = list_paths("/bare", count)
     seconds = {CREATION: time_seconds(create_znodes, client, make_values(paths, 0))}
@@ -192,18 +232,19 @@ def measure(count: int) -> list[tuple[Row, Cost, Cost]]:
     """Return each row with its cost and that of its baseline."""
     paths = list_paths(ROOT, count)
     with (
-        temporary_ensemble(1, heap_mb=2048) as ensemble,
+        temporary_ensemble(1, 2048, maxSessionTimeout=str(SESSION_TIMEOUT_MS), **WATCH_LISTING) as ensemble,
         ensemble.client() as client,
         tempfile.TemporaryDirectory(prefix="zs") as home,
     ):
         create_znodes(client, make_values(paths, 0))
-        with Zooscope(Path(home), "--zookeeper", ensemble.hosts, "--allow-changes") as zooscope:
+        with Zooscope(Path(home), "--zookeeper", ensemble.hosts, "--allow-changes") as zooscope, ExitStack() as cleanup:
             zooscope.cli.wait_until_recording()
             wait_for_history(zooscope.admin)
             early_ms = round(time.time() * 1000)
             write_znodes(client, make_values(paths, 1), lambda transaction, znode: transaction.set_data(*znode))
             wait_for_history(zooscope.admin)
             rows = list_rows(zooscope, ensemble.hosts, paths[-1], early_ms, round(time.time() * 1000))
+            rows += list_session_rows(zooscope, ensemble.hosts, count // ZNODES_PER_SESSION, cleanup)
             rows = [row for row in rows if re.search(os.environ.get("BREADTH_ROWS", ""), row.name)]
             costs: dict[str, Cost] = {}
             for row in rows:

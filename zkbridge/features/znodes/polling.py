@@ -64,7 +64,7 @@ class PollCommands:
             await self._catch_up(request.path)
         self._require_quorum()
         if self._context.session.state == "catching-up":
-            raise CommandError("not-live", "Zooscope is still catching up with the servers.")
+            return PolledLeader(reason="Zooscope is still catching up with the servers.")
         return self._find_leader(request.path)
 
     def _require_quorum(self) -> None:

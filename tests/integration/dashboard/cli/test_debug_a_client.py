@@ -112,6 +112,8 @@ def test_each_bug_of_a_service_is_found_from_a_terminal(zooscope: Zooscope, zk: 
             lambda: len(cli.paths("sessions --host 127.0.0.1")) > session_count + LEAKED_SESSION_COUNT,
         )
         assert cli.json("sessions --host 192.0.2.1") == []
+        first, second = zooscope.admin.get("/api/sessions", limit="2")["sessions"]
+        assert zooscope.admin.get("/api/sessions", after=first["id"])["sessions"][0]["id"] == second["id"]
 
         assert LOCK in cli.text(f"sessions expire {service.session} --dry-run")
         cli.text(f"sessions expire {service.session}", 2)

@@ -28,6 +28,7 @@ def entry(path: str, data: bytes = b"", **fields: Any) -> dict[str, Any]:
         ("&data=a.c&syntax=regex", ["/a/job-1", "/a/job-2"], 3),
         ("&pattern=job-*&older_than_seconds=3600", ["/a/job-1"], 2),
         ("&min_children=3", ["/a"], 3),
+        ("&with_data=true", ["/a", "/a/job-1", "/a/job-2"], 3),
     ],
 )
 async def test_filters_select_znodes_and_count_what_they_cannot_check(

@@ -21,7 +21,9 @@ from dashboard.cli.options import LocalFile, Znode, parse_time
 from dashboard.cli.output import Table
 from dashboard.cli.reporting import escape
 from dashboard.cli.status import _write_cluster, format_role, is_checked
+from dashboard.cli.znodes import DECODERS
 from dashboard.core import state_dir
+from dashboard.decoding.builtin import BUILTIN_DECODERS
 from tests import ROOT
 from zkbridge.launcher import run_dir
 
@@ -326,3 +328,7 @@ def test_only_a_terminal_lists_the_message_before_the_result(
     output = capsys.readouterr().out
     assert (output.index("Hotfix") < output.index("Done.")) == is_terminal
     assert result in output
+
+
+def test_help_lists_every_built_in_decoder() -> None:
+    assert DECODERS.split(", ") == [decoder.name for decoder in BUILTIN_DECODERS]

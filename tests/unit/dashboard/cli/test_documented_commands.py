@@ -18,6 +18,7 @@ COMMANDS = set(zooscope.commands)
 PLACEHOLDERS = dict.fromkeys(["PATH", "OTHER", "SOURCE", "DESTINATION"], "/a") | {
     "TIME": "2h",
     "ACL": "world:anyone:r",
+    "ID": "0x1",
     "N": "1",
     "PORT": "1",
     "NAME": "quorum",

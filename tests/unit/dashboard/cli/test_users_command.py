@@ -1,5 +1,6 @@
 """Tests for the ``zooscope users`` command."""
 
+import json
 from pathlib import Path
 from typing import Any
 
@@ -246,3 +247,14 @@ def test_removing_access_links_keeps_accounts_that_have_a_password() -> None:
     access_links.revoke_all("a test")
     for name in ("ann", "bob"):
         assert get_user_model().objects.get(username=name).check_password(PASSWORD)
+
+
+def test_one_token_is_revoked_by_the_prefix_that_the_list_shows() -> None:
+    run_users("add", "ann", stdin=PASSWORD)
+    leaked, kept = (run_users("token", "ann", "--name", name).strip() for name in ("leaked", "kept"))
+    prefixes = {token["name"]: token["prefix"] for token in json.loads(run_users("list", "--format", "json"))["tokens"]}
+    run_users("revoke-token", prefixes["leaked"])
+    assert api_tokens.authenticate(leaked) is None
+    assert api_tokens.authenticate(kept) is not None
+    assert leaked not in run_users_expecting_error("revoke-token", leaked)
+    run_users_expecting_error("revoke-token", "zs_")

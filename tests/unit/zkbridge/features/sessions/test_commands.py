@@ -14,7 +14,7 @@ from zkbridge.features.history.point_in_time import build_partial_tree
 from zkbridge.features.sessions import commands as session_commands
 from zkbridge.features.sessions.commands import SessionExpiryCommands, parse_session_id
 from zkbridge.features.sessions.topics import WatchCounts, preview_fingerprint
-from zkbridge.features.sessions.watches_query import MAX_ENTRIES, MAX_ITEMS_PER_ENTRY, WatchCommands
+from zkbridge.features.sessions.watches_query import MAX_ENTRIES, WatchCommands
 from zkbridge.model.connect_string import parse_connect_string
 from zkbridge.model.hidden import NO_FILTER, PathFilter
 from zkbridge.model.observations import Member, format_hex
@@ -353,9 +353,9 @@ async def test_large_watch_list_is_truncated_and_does_not_block_the_event_loop()
     assert result.znodes == 1_200
     assert result.watches == 300_000
     assert len(result.paths) <= MAX_ENTRIES
-    assert all(len(watchers.sessions) == MAX_ITEMS_PER_ENTRY < watchers.count for watchers in result.paths.values())
+    assert all(len(watchers.sessions) == ReadWatches().limit < watchers.count for watchers in result.paths.values())
     (watch_count,) = {entry.count for entry in result.sessions.values()}
     assert watch_count == 1_200
-    assert all(len(entry.paths) <= MAX_ITEMS_PER_ENTRY for entry in result.sessions.values())
+    assert all(len(entry.paths) <= ReadWatches().limit for entry in result.sessions.values())
     assert len(msgspec.json.encode(result)) < 1_500_000
     assert max(stalls) < 0.2, "the event loop must not be blocked"
