@@ -82,6 +82,7 @@ _FUNCTIONS = {name: function for section in SECTIONS.values() for name, function
 # The commands whose result can go to a pager. Once it has begun, they neither wait nor ask, except with --follow.
 PAGED_COMMANDS = (
     *("status", "silence list", "ls", "tree", "get", "find", "events", "history", "diff", "jobs list"),
+    *("du", "sessions list", "sessions show", "watches"),
     *("doctor", "datadir check", "users list", "audit", "help", "docs"),
 )
 
@@ -176,6 +177,8 @@ def is_paged(arguments: list[str]) -> bool:
     """Return whether a command line only prints a result or a help text. It has not been parsed yet."""
     if re.fullmatch(r"([a-z]+ ){0,2}(-h|--help)", " ".join(arguments)):
         return True
+    if arguments[:1] == ["sessions"] and (len(arguments) == 1 or arguments[1].startswith("-")):
+        return True  # This is short for 'sessions list'.
     may_follow = any(re.fullmatch(r"--follow|-[a-zA-Z]*f[a-zA-Z]*", argument) for argument in arguments)
     return not may_follow and any(" ".join(arguments[:count]) in PAGED_COMMANDS for count in (1, 2))
 

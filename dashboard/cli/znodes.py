@@ -36,8 +36,8 @@ from dashboard.cli.output import (
     write_result,
 )
 from dashboard.cli.reporting import Progress, escape
-from dashboard.cli.terminal import style_diff
 from dashboard.cli.subtrees import Search, write_values
+from dashboard.cli.terminal import style_diff
 from dashboard.core.cli_command import LOCAL_CLI_COMMAND
 from dashboard.decoding import syntax
 from dashboard.decoding.declarations import decode_stored
