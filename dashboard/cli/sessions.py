@@ -85,6 +85,8 @@ def list_sessions(host: str | None, znode: Znode | None, ended: bool, since: int
         for client_host in listing["hosts"]:
             note(_describe_host(client_host))
     _note_age(listing)
+    if znode and listing.get("has_unreadable"):
+        raise click.ClickException(f"The list may be incomplete, because Zooscope cannot read all of {znode.path}.")
     # The owners of ephemeral znodes are known from the tree.
     if not listing["lists_connections"] and (host or not znode):
         reason = listing.get("limitations", "Not every server has listed its connections.")

@@ -286,6 +286,8 @@ class SessionList(Message, frozen=True):
     """Whether the ephemeral znodes and the roles are unknown, because Zooscope does not have the whole tree."""
     is_stale: bool = False
     """Whether this is the last known state, because the ensemble is unavailable."""
+    has_unreadable: bool = False
+    """Whether owners may be missing, because Zooscope may not read a znode at, above or under `path`."""
     limitations: str = ""
     """A message that says what the servers do not report, and which setting would make them report it."""
     listed_at: Ms | None = None

@@ -301,8 +301,6 @@ class SessionTopics:
         is_stale = not status.is_connected or status.state == "read-only"
         if is_stale and not request.allow_stale:
             raise CommandError("not-live", "The sessions are unknown, because Zooscope has no current state.")
-        if request.path and self._tree.is_unreadable_at_or_above(request.path):
-            raise CommandError("acl-denied", "The owners are unknown, because Zooscope may not read this path.")
         rows = sorted(self._select_rows(request), key=lambda row: row.tracked.session)
         sessions = [self._build_session(row, format_hex(row.tracked.session)) for row in rows[: request.limit]]
         return SessionList(
@@ -313,6 +311,8 @@ class SessionTopics:
             lists_connections=registry.lists_connections and registry.has_responded,
             is_on_demand=status.on_demand is not None,
             is_stale=is_stale,
+            has_unreadable=bool(request.path)
+            and any(covers(request.path, path) or covers(path, request.path) for path in self._tree.unreadable),
             limitations=registry.missing,
             listed_at=registry.old_list_at,
             churn=self.churn.value,
