@@ -40,7 +40,7 @@ class JobAcls:
             if any(entry.scheme == "digest" and entry.id.endswith(HIDDEN_DIGEST_SUFFIX) for entry in acl):
                 return
             shared = self._distinct[tuple(acl)] = list(acl)
-            self.size_bytes += sum(ACL_ENTRY_OVERHEAD_BYTES + len(entry.id) for entry in acl)
+            self.size_bytes += estimate_acl_bytes(acl)
         key = _build_key(path, znode)
         if key not in self._by_revision:
             self.size_bytes += ENTRY_OVERHEAD_BYTES + len(key.encode(errors="replace"))
@@ -74,6 +74,10 @@ class AclCache:
             if (expiry := self._jobs.pop(oldest).expiry) is not None:
                 expiry.cancel()
         return True
+
+
+def estimate_acl_bytes(acl: Sequence[AclEntry]) -> int:
+    return sum(ACL_ENTRY_OVERHEAD_BYTES + len(entry.id) for entry in acl)
 
 
 def _build_key(path: str, znode: Znode) -> str:

@@ -20,6 +20,7 @@ from zkbridge.protocol.status import ACCEPT_HINT, DATA_LOSS_CODES, READABLE_STAT
 from zkbridge.zookeeper import job_identity
 from zkbridge.zookeeper.acl_cache import AclCache
 from zkbridge.zookeeper.bulk_read import BulkRead, BulkReader, ReadBudget, Share
+from zkbridge.zookeeper.created_acls import CreatedAcls
 from zkbridge.zookeeper.errors import (
     CONNECTION_LOSS,
     OPERATION_TIMEOUT,
@@ -139,6 +140,7 @@ class CommandClient:
         self._auth_entry_generation: int | None = None
         self._pacer = pacer
         self.acl_cache = AclCache()
+        self.created_acls = CreatedAcls(lambda: session.generation)
         self.bulk: BulkReader = _CommandBulkReader(self, budget or ReadBudget(), share, pacer)
 
     def paced_by(self, pacer: Pacer, share: Share = Share.COMMON) -> CommandClient:

@@ -57,7 +57,9 @@ class BatchWriteCommands:
         client: CommandClient,
         on_job_step: Callable[[], None] = lambda: None,
         on_acl_change: Callable[[Sequence[str]], None] = lambda paths: None,
+        may_read: Callable[[tuple[AclEntry, ...]], bool] = lambda acl: False,
     ) -> None:
+        self._may_read = may_read
         self._on_acl_change = on_acl_change
         self._on_job_step = on_job_step
         self._client = client
@@ -88,6 +90,7 @@ class BatchWriteCommands:
         return result
 
     async def _apply_atomically(self, ops: Sequence[Operation], requests: Sequence[ZooKeeperRequest]) -> BatchResult:
+        generation = self._client.session.generation
         try:
             reply = await self._client.write(Multi(requests))
         except ZooKeeperError as error:
@@ -100,6 +103,7 @@ class BatchWriteCommands:
             raise
         failed_index = find_failed_operation(reply.value)
         if failed_index is None:
+            self._client.created_acls.add(generation, reply.zxid, ops, self._may_read)
             return BatchResult(len(ops), zxid=format_hex(reply.zxid))
         # An advance has taken two requests for each of its steps.
         owners = [index for index, op in enumerate(ops) for _ in range(2 * op.steps if op.action == "advance" else 1)]

@@ -162,7 +162,8 @@ class ZnodesFeature:
         PollCommands(self._context, viewer_reader, self._detector, subtrees.catch_up).register(dispatcher)
         ImpersonationCommand(client, hidden, connection.config.tls).register(dispatcher)
         SearchCommand(client, tree, connection.config.preview_bytes, subtrees.catch_up, last_known).register(dispatcher)
-        BatchWriteCommands(client, connection.mirror.policy.on_job_step, connection.mirror.reread).register(dispatcher)
+        mirror = connection.mirror
+        BatchWriteCommands(client, mirror.policy.on_job_step, mirror.reread, mirror.may_read).register(dispatcher)
         AccessCommand(client).register(dispatcher)
         ApplicationTableCommand(
             self._context, self._applications, connection.mirror.read, subtrees.catch_up, last_known, services.clock

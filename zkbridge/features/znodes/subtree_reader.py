@@ -415,14 +415,21 @@ class SubtreeReadCommands(PageReader):
         items, has_more = await self._select_page(request)
         session, cache = self._client.session, self._client.acl_cache
         acls = cache.open(request.plan_id, session.generation) if request.plan_id and request.acl else None
-        may_reuse = acls is not None and any(acls.get(item.path, item.znode) for item in items)
+
+        def find_acl(item: PageItem) -> list[AclEntry] | None:
+            path, znode = item.path, item.znode
+            if not znode.is_unreadable and (acl := self._client.created_acls.get(path, znode.czxid, znode.aversion)):
+                return list(acl)
+            return acls.get(path, znode) if acls is not None and acls.generation == session.generation else None
+
+        may_reuse = request.acl and any(map(find_acl, items))
         if request.data or request.stat or may_reuse:
             await self._read_znodes(items, request.data)
         else:  # The mirror gets no events for these, so their child counts may be outdated.
             await self._refresh_unreadable([item for item in items if item.znode.is_unreadable])
-        if acls is not None and may_reuse and acls.generation == session.generation:
+        if may_reuse:
             for item in items:
-                item.acl = acls.get(item.path, item.znode)
+                item.acl = find_acl(item)
         unread = [item for item in items if item.acl is None]
         count = await self._read_page_acls(items, request)
         if acls is not None and acls.generation == session.generation and cache.ensure_capacity(acls):
