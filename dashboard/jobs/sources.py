@@ -69,7 +69,8 @@ class Source(Protocol):
     def warnings(self) -> Sequence[str]:
         """Where the source is ambiguous. Valid after iterating."""
 
-    def items(self) -> AsyncIterator[ZnodeItem]: ...
+    def items(self, *, data: bool = True) -> AsyncIterator[ZnodeItem]:
+        """Without ``data``, a source may give only `ZnodeItem.unread_bytes`."""
 
     def close(self) -> None: ...
 
@@ -87,8 +88,8 @@ class LiveSource:
         self.path = path
         self.is_partial = is_partial
 
-    def items(self) -> AsyncIterator[ZnodeItem]:
-        return self.client.iterate_items(self.path, acl=self.acl)
+    def items(self, *, data: bool = True) -> AsyncIterator[ZnodeItem]:
+        return self.client.iterate_items(self.path, acl=self.acl, data=data)
 
     def close(self) -> None:
         pass
@@ -97,8 +98,8 @@ class LiveSource:
 class ExportableSource(LiveSource):
     """A subtree with only the digests that the user may export, for a diff or a copy to another cluster."""
 
-    async def items(self) -> AsyncIterator[ZnodeItem]:
-        async for items, _ in self.client.iterate_pages(self.path, acl=self.acl):
+    async def items(self, *, data: bool = True) -> AsyncIterator[ZnodeItem]:
+        async for items, _ in self.client.iterate_pages(self.path, data=data, acl=self.acl, stat=True):
             withheld = await self.client.list_withheld_digests()
             for item in items:
                 yield withhold_digests(item, withheld)
@@ -129,9 +130,10 @@ class HistorySource:
         self.before_missed_write = ""
         self.acl = acl
 
-    async def items(self) -> AsyncIterator[ZnodeItem]:
+    async def items(self, *, data: bool = True) -> AsyncIterator[ZnodeItem]:
         found_any = False
-        async for items, page in self._client.iterate_past_pages(self.path, self._before, include_archive=True):
+        pages = self._client.iterate_past_pages(self.path, self._before, include_archive=True, data=data)
+        async for items, page in pages:
             self.is_archived |= page.is_incomplete
             positions = filter(None, (self.before_missed_write, page.before_missed_write))
             self.before_missed_write = min(
@@ -141,7 +143,8 @@ class HistorySource:
             self.has_restricted_data |= not shown.isdisjoint(page.restricted)
             for item in items:
                 found_any = True
-                yield replace(item, uncertain_acl=page.uncertain_acls.get(join_path(self.path, item.path)))
+                acl = page.uncertain_acls and page.uncertain_acls.get(join_path(self.path, item.path))
+                yield replace(item, uncertain_acl=acl) if acl else item
         if not found_any:
             message = "The history has no znode at this path at that time."
             hint = "If it was created later, delete it, or restore its parent. It may also be older than the history."
@@ -189,7 +192,7 @@ class FileSource:
             await anext(items, None)
         return self.path
 
-    async def items(self) -> AsyncGenerator[ZnodeItem]:
+    async def items(self, *, data: bool = True) -> AsyncGenerator[ZnodeItem]:
         try:
             items = await asyncio.to_thread(self._open_items)
             while batch := await asyncio.to_thread(self._read_batch, items):

@@ -64,6 +64,8 @@ class ZnodeItem(msgspec.Struct, frozen=True, gc=False):
     past_zxid: int = 0
     # Whether another client has changed the znode after the changes that are undone.
     is_changed_since: bool = False
+    # The length of the data, if that was not requested.
+    unread_bytes: int = 0
 
     @property
     def revision(self) -> Revision:
@@ -103,6 +105,7 @@ def from_entry(entry: SubtreeEntry, root: str) -> ZnodeItem:
         czxid=int(entry.czxid or "0", 16),
         pzxid=int(entry.pzxid or "0", 16),
         mtime_ms=entry.mtime,
+        unread_bytes=entry.length if entry.data is None and not entry.unreadable else 0,
     )
 
 

@@ -251,6 +251,8 @@ class ReadPastSubtree(ReadValues, frozen=True):
     """Read just these znodes of the subtree, each at its own point instead of ``before``."""
     acls_only: bool = False
     """Whether to return no data, but the recorded ACL even where the data is withheld or missing, unless redacted."""
+    data: bool = True
+    """If false, an entry has only the ``length`` of its data. It is ``unreadable`` in the same cases."""
 
 
 class PastSubtreePage(PastValues, frozen=True):

@@ -12,6 +12,7 @@ from cachetools import FIFOCache
 
 from zkbridge.protocol.editing import OPEN_ACL, AclEntry, Operation
 from zkbridge.zookeeper.acl_cache import ENTRY_OVERHEAD_BYTES, estimate_acl_bytes
+from zkbridge.zookeeper.requests import decode_permissions, encode_permissions
 
 # This holds several million znodes, or about 50,000 if each has a different ACL.
 MAX_BYTES = 24_000_000
@@ -63,7 +64,7 @@ def _predict_reply(acl: Acl, may_read: Callable[[Acl], bool]) -> Acl:
     admins = tuple(AclEntry(entry.scheme, entry.id, "r") for entry in acl if "a" in entry.perms)
     if "auth" in schemes or ("digest" in schemes and not may_read(admins)):
         return ()
-    entries = (AclEntry(entry.scheme, entry.id, "".join(p for p in "cdrwa" if p in entry.perms)) for entry in acl)
+    entries = (AclEntry(entry.scheme, entry.id, decode_permissions(encode_permissions(entry.perms))) for entry in acl)
     return tuple(dict.fromkeys(entries))
 
 

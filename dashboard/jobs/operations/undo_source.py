@@ -128,10 +128,10 @@ class UndoSource(HistorySource):
     def has_earlier_state(self, path: str) -> bool:
         return path in self.touched and not self.touched[path].change.was_created
 
-    async def items(self) -> AsyncIterator[ZnodeItem]:
+    async def items(self, *, data: bool = True) -> AsyncIterator[ZnodeItem]:
         for paths in self._iterate_batches():
             points = [self.touched[path].point for path in paths if self.has_earlier_state(path)]
-            items = self._client.iterate_past_znodes(self.path, self._before, points, acls_only=self.acls_only)
+            items = self._client.iterate_past_znodes(self.path, self._before, points, acls_only=self.acls_only, data=data)
             past = {item.path: item async for item in items}
             if self.acls_only:
                 await self._read_current([point.path for point in points])

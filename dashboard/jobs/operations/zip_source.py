@@ -64,7 +64,7 @@ class ZipSource:
             return "unsafe-name"
         return "omitted" if znode.path in self.reader.omitted_paths else None
 
-    async def items(self) -> AsyncIterator[ZnodeItem]:
+    async def items(self, *, data: bool = True) -> AsyncIterator[ZnodeItem]:
         try:
             if self._reader is None:
                 self._reader = await asyncio.to_thread(ZipReader, self._file, self._directory)

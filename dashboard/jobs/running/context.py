@@ -255,17 +255,17 @@ class BridgeClient:
                 if next_page is not None:
                     next_page.cancel()
 
-    async def iterate_items(self, path: str, *, acl: bool = True) -> AsyncIterator[ZnodeItem]:
-        async for items, _ in self.iterate_pages(path, acl=acl):
+    async def iterate_items(self, path: str, *, acl: bool = True, data: bool = True) -> AsyncIterator[ZnodeItem]:
+        async for items, _ in self.iterate_pages(path, data=data, acl=acl, stat=True):
             for item in items:
                 yield item
 
     async def iterate_past_pages(
-        self, path: str, before: str, *, include_archive: bool = False
+        self, path: str, before: str, *, include_archive: bool = False, data: bool = True
     ) -> AsyncGenerator[tuple[list[ZnodeItem], PastSubtreePage]]:
         """Yield the pages of a subtree as it was just before a change. See `ReadPastSubtree`."""
         last_path = None
-        request = ReadPastSubtree(path, before, include_archive=include_archive)
+        request = ReadPastSubtree(path, before, include_archive=include_archive, data=data)
         page = await self._read(calls.HISTORY_SUBTREE, request)
         while True:
             request = msgspec.structs.replace(request, after=page.next)
@@ -290,14 +290,14 @@ class BridgeClient:
                     next_page.cancel()
 
     async def iterate_past_znodes(
-        self, root: str, before: str, points: Sequence[PastPoint], *, acls_only: bool = False
+        self, root: str, before: str, points: Sequence[PastPoint], *, acls_only: bool = False, data: bool = True
     ) -> AsyncIterator[ZnodeItem]:
         """Yield the znodes at sorted absolute paths, each at its own point, if the history has it.
 
         A znode ``is_changed_since`` if another one was created at its path later.
         """
         while points:
-            request = ReadPastSubtree(root, before, include_archive=True, points=list(points), acls_only=acls_only)
+            request = ReadPastSubtree(root, before, include_archive=True, points=list(points), acls_only=acls_only, data=data)
             page = await self._read(calls.HISTORY_SUBTREE, request)
             restricted, recreated = set(page.restricted), set(page.recreated)
             for entry in page.entries:

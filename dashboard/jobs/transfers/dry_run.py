@@ -106,7 +106,7 @@ class TransferDryRun:
         planner = Planner(self._options.rules, self._parent)
         exclusions = self._options.exclusions
         with open_spool() as spool:
-            async for source, target in iterate_pairs(self._policy):
+            async for source, target in iterate_pairs(self._policy, is_dry_run=True):
                 self._context.count_checked(1)
                 if exclusions.has_unmatched and (item := source or target):
                     exclusions.note_existing(join_path(self._root, item.path))

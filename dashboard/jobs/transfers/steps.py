@@ -11,20 +11,36 @@ from dashboard.jobs.plans.applier import Side, Write
 from dashboard.jobs.running.context import is_system_path
 from dashboard.jobs.running.saved_plan import Step
 from dashboard.jobs.sources import HistorySource, LiveSource
-from dashboard.jobs.subtree import is_unknown_acl, join_path, merge_by_path
+from dashboard.jobs.subtree import ZnodeItem, is_unknown_acl, join_path, merge_by_path
 from dashboard.jobs.transfers.decisions import Decision
 from dashboard.jobs.transfers.policy import Pair, TransferOptions, TransferPolicy
 from zkbridge.protocol.editing import Operation
 
 
-async def iterate_pairs(policy: TransferPolicy) -> AsyncIterator[Pair]:
-    """Pair the source znodes with the destination znodes by path. Each call reads both subtrees again."""
+async def iterate_pairs(policy: TransferPolicy, *, is_dry_run: bool = False) -> AsyncIterator[Pair]:
+    """Pair the source znodes with the destination znodes by path. Each call reads both subtrees again.
+
+    If the destination does not exist, a dry run has nothing to compare the values with, and needs only their sizes.
+    Each value is then replaced with as many zeros.
+    """
     client, root, _ = policy.plan.target
-    async for source, target in merge_by_path(policy.options.source.items(), client.iterate_items(root)):
+    targets = client.iterate_items(root)
+    first = await anext(targets, None)
+    sources = policy.options.source.items(data=first is not None or not is_dry_run)
+    async for source, target in merge_by_path(sources, _prepend(first, targets)):
+        if source is not None and source.unread_bytes:
+            source = replace(source, data=bytes(source.unread_bytes))
         if source is None or root != "/" or not is_system_path(join_path("/", source.path)):
             pair = policy.adjust_pair(source, target)
             if pair[0] or pair[1]:
                 yield pair
+
+
+async def _prepend(first: ZnodeItem | None, others: AsyncIterator[ZnodeItem]) -> AsyncIterator[ZnodeItem]:
+    if first is not None:
+        yield first
+        async for item in others:
+            yield item
 
 
 def build_step(options: TransferOptions, decision: Decision) -> Step:

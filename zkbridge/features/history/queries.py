@@ -29,7 +29,7 @@ from zkbridge.features.history.messages import (
     Row,
 )
 from zkbridge.features.history.past_znodes import locate_row
-from zkbridge.features.history.rows import HIDDEN_DIGEST_JSON, MAX_RECORDED_PATH_BYTES, is_recordable
+from zkbridge.features.history.rows import HIDDEN_DIGEST_JSON, MAX_RECORDED_PATH_BYTES, decode_acl_json, is_recordable
 from zkbridge.features.sessions.commands import parse_session_id
 from zkbridge.mirror.data_loss import SYSTEM_PATH
 from zkbridge.mirror.tree import Tree
@@ -40,7 +40,7 @@ from zkbridge.model.znode import join
 from zkbridge.protocol import calls
 from zkbridge.protocol import history as protocol
 from zkbridge.protocol.base import CommandError, Path
-from zkbridge.protocol.editing import MAX_DATA_BYTES, UNKNOWN_ACL, AclEntry, SubtreeEntry
+from zkbridge.protocol.editing import MAX_DATA_BYTES, UNKNOWN_ACL, SubtreeEntry
 from zkbridge.protocol.history import (
     DiffPage,
     History,
@@ -225,6 +225,7 @@ class HistoryCommands:
                 include_archive=request.include_archive,
                 only=request.only,
                 points=[point for point in request.points if covers(request.path, point.path)],
+                include_data=request.data and not request.acls_only,
             )
         )
         if result.is_incomplete and not request.include_archive:
@@ -248,13 +249,13 @@ class HistoryCommands:
         if result.before == before and names_change(request.before) and not request.points:
             znodes = await self._mark_missed_writes(request.path, before, znodes)
         if request.acls_only:
-            znodes = [msgspec.structs.replace(znode, data=None, missing="") for znode in znodes]
+            znodes = [msgspec.structs.replace(znode, length=0, missing="") for znode in znodes]
             values = CheckedValues(self._hidden, (), include_restricted=False, is_live=True)
         else:
             values = await self._check_values(request, znodes)
         entries = [self._build_entry(znode, values) for znode in znodes]
         uncertain_acls = {
-            znode.path: msgspec.json.decode(znode.uncertain_acl, type=list[AclEntry])
+            znode.path: list(decode_acl_json(znode.uncertain_acl))
             for znode, entry in zip(znodes, entries, strict=True)
             if znode.uncertain_acl
             and not (result.is_incomplete or entry.unreadable or znode.location in values.restricted)
@@ -336,11 +337,11 @@ class HistoryCommands:
         is_ephemeral = znode.kind == "ephemeral"
         is_ttl_unknown = znode.kind == "ttl" and not znode.ttl_ms
         missing_reason = values.get_missing_reason(znode.location, znode.missing)
-        is_withheld = bool(missing_reason) or len(data or b"") > MAX_DATA_BYTES
+        is_withheld = bool(missing_reason) or znode.length > MAX_DATA_BYTES
         # For restricted data, report the ACL as unknown. The recorded ACL is older than the ACL that made the znode
         # unreadable, so restoring it could publish the data.
         is_acl_known = znode.acl and znode.location not in values.restricted
-        acl = msgspec.json.decode(znode.acl, type=list[AclEntry]) if is_acl_known else list(UNKNOWN_ACL)
+        acl = list(decode_acl_json(znode.acl) if is_acl_known else UNKNOWN_ACL)
         return SubtreeEntry(
             path,
             "persistent" if znode.kind == "" or is_ttl_unknown else znode.kind,
@@ -348,6 +349,7 @@ class HistoryCommands:
             -1,  # The ACL version is not known.
             "",  # The czxid is not known.
             format_hex(znode.zxid),
+            length=0 if is_withheld or data is not None else znode.length,
             owner=format_hex(znode.owner) if is_ephemeral else "",
             ttl=znode.ttl_ms,
             data=None if is_withheld else data,
@@ -388,7 +390,7 @@ def to_past_change(row: Row, missing_reason: MissingDataReason) -> PastChange:
         is_zxid_exact=row.is_exact,
         data=None if missing_reason else row.data,
         missing_reason=missing_reason,
-        acl=msgspec.json.decode(row.acl, type=list[AclEntry]) if has_own_acl else None,
+        acl=list(decode_acl_json(row.acl)) if has_own_acl else None,
         since=row.since_ms if is_gap or 0 < row.since_ms < row.time_ms else None,
         access=row.access,
     )

@@ -88,6 +88,13 @@ class ValueStore:
             matches = self._connection.execute("SELECT data FROM blobs WHERE digest = ?", [data]).fetchall()
         return matches[0][0] if matches else None
 
+    def has(self, data: bytes, size: int) -> bool:
+        """Return whether `resolve` would find the value, without reading it."""
+        if size <= MAX_INLINE_BYTES:
+            return True
+        with self._lock:
+            return bool(self._connection.execute("SELECT 1 FROM blobs WHERE digest = ?", [data]).fetchall())
+
     def begin_sweep(self) -> None:
         """Prevent the next `sweep` from deleting any value that is added from now on.
 
