@@ -1,6 +1,6 @@
 """Keep an account's baseline in step with the writes of its upload."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import cached_property
 
 from dashboard.jobs.operations.zip_source import ZipSource
@@ -24,6 +24,8 @@ class BaselineRecorder:
         # These map absolute paths to new entries: those that need a write first, and those that need none.
         self._after_write: dict[str, str | None] = {}
         self._unwritten: dict[str, str | None] = {}
+        # The entries of the last batch, which are saved together with the pending ones of the next.
+        self._written: dict[str, str | None] = {}
 
     @property
     def unwritten_count(self) -> int:
@@ -57,25 +59,30 @@ class BaselineRecorder:
         return {path: self._after_write[path] for path in paths if path in self._after_write}
 
     async def on_sending(self, paths: Sequence[str]) -> None:
-        await self._save_unwritten()
-        if changes := self._select_changes(paths):
-            await self._storage.save_pending({path: entry or DELETED for path, entry in changes.items()})
+        await self._save({path: entry or DELETED for path, entry in self._select_changes(paths).items()})
 
     async def on_rejected(self, paths: Sequence[str]) -> None:
         """Put back what an earlier upload has left pending, which is usually nothing."""
         if changes := self._select_changes(paths):
             earlier = self._baseline.pending
-            await self._storage.save_pending({path: earlier.get(relative_path(path, self._root)) for path in changes})
+            await self._save({path: earlier.get(relative_path(path, self._root)) for path in changes})
 
     async def on_written(self, paths: Sequence[str]) -> None:
-        if changes := self._select_changes(paths):
-            await self._storage.save(changes, {})
+        self._written |= self._select_changes(paths)
+
+    async def flush(self) -> None:
+        if self._written:
+            await self._save({})
 
     async def on_completed(self) -> None:
         self._unwritten |= {join_path(self._root, path): None for path in self._unseen}
-        await self._save_unwritten()
+        await self._save({})
 
-    async def _save_unwritten(self) -> None:
-        unwritten, self._unwritten = self._unwritten, {}
-        if unwritten:
-            await self._storage.save({}, unwritten)
+    async def _save(self, pending: Mapping[str, str | None]) -> None:
+        # The job plans ahead, and can note further files while the database is busy.
+        written, unwritten = self._written, dict(self._unwritten)
+        if written or unwritten or pending:
+            await self._storage.save(written, unwritten, pending)
+        self._written = {}
+        for path in unwritten:
+            del self._unwritten[path]

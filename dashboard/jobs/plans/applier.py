@@ -5,6 +5,7 @@ and created again with the same version. Each batch is therefore preceded by a r
 docs/operations/data-safety.md describes the race that remains.
 """
 
+import contextlib
 import math
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Literal, NamedTuple
@@ -384,6 +385,14 @@ class Applier:
             raise ResultLostError(sum(write.op.action != "check" for write in lost))
         return result
 
+    async def flush(self) -> None:
+        """Store the result of the last batch. Call this after the job's last write, even if the job has failed."""
+        if self.journal is not None:
+            await self.journal.flush()
+        if observer := self._context.write_observer:
+            with contextlib.suppress(DatabaseError):  # This must not hide why the job has stopped.
+                await observer.flush()
+
     async def _store_intent(self, writes: Sequence[Write], changes: Sequence[JobChange]) -> ChangeJournal | None:
         """Return the journal if it has the batch."""
         if self.journal is None:
@@ -451,12 +460,14 @@ def is_full(queued_count: int, size_bytes: int) -> bool:
     return queued_count >= MAX_BATCH_OPERATIONS or size_bytes > MAX_BATCH_BYTES
 
 
-def estimate_size(op: Operation) -> int:
+def estimate_size(op: Operation, overhead_bytes: int = OPERATION_OVERHEAD_BYTES) -> int:
     """Return an upper estimate of an operation's size in a request, in bytes."""
     if op.steps:
         return op.steps * estimate_step_bytes(op.path)
-    acl_bytes = sum(ACL_ENTRY_OVERHEAD_BYTES + len(ace.id.encode()) for ace in op.acl) if op.acl else 0
-    return OPERATION_OVERHEAD_BYTES + len(op.path.encode()) + len(op.data or b"") + acl_bytes
+    size_bytes = overhead_bytes + len(op.path.encode()) + len(op.data or b"")
+    for ace in op.acl:
+        size_bytes += ACL_ENTRY_OVERHEAD_BYTES + len(ace.id.encode())
+    return size_bytes
 
 
 def get_applied_indexes(result: BatchResult, size: int) -> list[int]:

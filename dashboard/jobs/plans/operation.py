@@ -95,7 +95,7 @@ class SubtreeOperation(ABC):
         abandoned.fields.undo_path = self._plan.changed_root
         abandoned.fields.undo_before = self._report.fields.undo_before
         content = msgspec.json.encode(abandoned.serialize(*self._statuses))
-        await self._context.plan_storage.save(ABANDONED_REPORT_SECTION, 0, content)
+        await self._context.plan_storage.save(ABANDONED_REPORT_SECTION, {0: content})
 
     def _offer_undo(self) -> None:
         if (journal := self._applier.journal) is not None and journal.page_count:
@@ -194,7 +194,10 @@ class SubtreeOperation(ABC):
             await self._require_history()
         self._context.message = "Checking for changes since the dry run"
         await self._context.announce_writes(int(fields.zxid, 16) + 1)
-        await self._apply()
+        try:
+            await self._apply()
+        finally:
+            await self._applier.flush()
         self._applier.raise_if_conflicts()
         self._offer_undo()
         if observer := self._context.write_observer:

@@ -71,13 +71,13 @@ class BaselineStorage(Protocol):
 
     async def load(self, root: str) -> Baseline: ...
 
-    async def save_pending(self, entries: Mapping[str, str | None]) -> None:
-        """Set the pending entries at absolute paths, in one transaction. None removes one."""
-
-    async def save(self, written: Mapping[str, str | None], unwritten: Mapping[str, str | None]) -> None:
-        """Set the entries at absolute paths, and remove their pending ones, in one transaction. None removes an entry.
+    async def save(
+        self, written: Mapping[str, str | None], unwritten: Mapping[str, str | None], pending: Mapping[str, str | None]
+    ) -> None:
+        """Set entries at absolute paths, in one transaction. None removes an entry.
 
         Args:
-            written: The entries of the znodes that the job has written or deleted.
-            unwritten: The entries of the znodes that already agreed with their files.
+            written: The entries of the znodes that the job has written or deleted. They replace the pending ones.
+            unwritten: The same for the znodes that already agreed with their files.
+            pending: The new pending entries.
         """

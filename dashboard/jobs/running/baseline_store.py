@@ -51,10 +51,6 @@ class StoredBaseline:
                 group[relative_path(path, root)] = digest
         return Baseline(root, bytes.fromhex(key), entries, pending)
 
-    async def save_pending(self, entries: Mapping[str, str | None]) -> None:
-        await sync_to_async(self._save_pending)(entries)
-
-    @transaction.atomic
     def _save_pending(self, entries: Mapping[str, str | None]) -> None:
         cluster, user = self._cluster.name, self._user
         concealed = get_restrictions(self._cluster).concealed
@@ -67,15 +63,19 @@ class StoredBaseline:
                 if (digest := entries[path]) is not None and not is_covered(concealed, path)
             )
 
-    async def save(self, written: Mapping[str, str | None], unwritten: Mapping[str, str | None]) -> None:
-        await sync_to_async(self._save)(written, unwritten)
+    async def save(
+        self, written: Mapping[str, str | None], unwritten: Mapping[str, str | None], pending: Mapping[str, str | None]
+    ) -> None:
+        await sync_to_async(self._save)(written, unwritten, pending)
 
     @transaction.atomic
-    def _save(self, written: Mapping[str, str | None], unwritten: Mapping[str, str | None]) -> None:
+    def _save(
+        self, written: Mapping[str, str | None], unwritten: Mapping[str, str | None], pending: Mapping[str, str | None]
+    ) -> None:
         cluster, user = self._cluster.name, self._user
         concealed = get_restrictions(self._cluster).concealed
         digests = {path: digest for path, digest in {**unwritten, **written}.items() if not is_covered(concealed, path)}
-        self._save_pending(dict.fromkeys(digests))
+        self._save_pending({**dict.fromkeys(digests), **pending})
         for paths in batched(digests, MAX_STATEMENT_ROWS, strict=False):
             paths_by_id = {_compute_id(cluster, user, path): path for path in paths}
             current = _read_digests(paths_by_id)
@@ -115,6 +115,9 @@ class BaselineUndo:
 
     async def on_written(self, paths: Sequence[str]) -> None:
         await sync_to_async(self._take_back_written)(paths)
+
+    async def flush(self) -> None:
+        pass
 
     async def on_completed(self) -> None:
         await sync_to_async(self._take_back_unwritten)()

@@ -489,6 +489,9 @@ class WriteObserver(Protocol):
     async def on_written(self, paths: Sequence[str]) -> None:
         """Called after each batch, with the absolute paths that it has created, overwritten or deleted."""
 
+    async def flush(self) -> None:
+        """Called after the last batch, even of a job that fails. `on_written` can thus wait for the next commit."""
+
     async def on_completed(self) -> None: ...
 
 

@@ -4,7 +4,7 @@ A plan contains no data and no ACLs. It is written and read one page at a time, 
 """
 
 import zlib
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
 from typing import Any, Literal, Protocol
 
 import msgspec
@@ -135,10 +135,10 @@ class PlanSummary(msgspec.Struct):
 class PlanStorage(Protocol):
     """Holds the encoded pages of one plan."""
 
-    async def save(self, section: str, number: int, content: bytes) -> None: ...
+    async def save(self, section: str, pages: Mapping[int, bytes]) -> None:
+        """Add or replace pages by their numbers, in one transaction."""
 
-    async def replace(self, section: str, number: int, content: bytes | None) -> None:
-        """Change a page that was saved, or remove it if ``content`` is None."""
+    async def remove(self, section: str, number: int) -> None: ...
 
     async def load(self, section: str, number: int) -> bytes: ...
 
@@ -171,7 +171,7 @@ class Steps[StepT: HasPath]:
 
     async def flush(self) -> None:
         if self._pending:
-            await self._storage.save(self._section, self.page_count, encode_page(self._pending))
+            await self._storage.save(self._section, {self.page_count: encode_page(self._pending)})
             self.page_count += 1
             self._pending = []
             self._pending_characters = 0

@@ -7,7 +7,7 @@ jobs marks the job as abandoned.
 
 import contextlib
 import time
-from collections.abc import Callable, Generator, Iterable
+from collections.abc import Callable, Generator, Iterable, Mapping
 from datetime import datetime, timedelta
 from itertools import islice
 from typing import Any, cast
@@ -104,12 +104,16 @@ class PlanPages:
     def __init__(self, job_id: UUID) -> None:
         self._job_id = job_id
 
-    async def save(self, section: str, number: int, content: bytes) -> None:
-        await PlanPage.objects.acreate(job_id=self._job_id, section=section, number=number, content=content)
+    async def save(self, section: str, pages: Mapping[int, bytes]) -> None:
+        await PlanPage.objects.abulk_create(
+            [PlanPage(job_id=self._job_id, section=section, number=number, content=pages[number]) for number in pages],
+            update_conflicts=True,
+            unique_fields=("job", "section", "number"),
+            update_fields=("content",),
+        )
 
-    async def replace(self, section: str, number: int, content: bytes | None) -> None:
-        page = PlanPage.objects.filter(job=self._job_id, section=section, number=number)
-        await (page.adelete() if content is None else page.aupdate(content=content))
+    async def remove(self, section: str, number: int) -> None:
+        await PlanPage.objects.filter(job=self._job_id, section=section, number=number).adelete()
 
     async def load(self, section: str, number: int) -> bytes:
         return bytes((await PlanPage.objects.aget(job=self._job_id, section=section, number=number)).content)

@@ -16,6 +16,8 @@ from dashboard.live.bridge_connection import CallError
 # The transactions of a large job are kept small, because a server keeps its last 500 transactions in its heap
 # (ZKDatabase.commitLogCount).
 TARGET_TRANSACTION_BYTES = 64_000
+# What a creation takes there besides its path, data and ACL entries (CreateTxn).
+TRANSACTION_OVERHEAD_BYTES = 30
 
 
 class TreeWriter:
@@ -175,7 +177,7 @@ class TreeWriter:
         transaction: list[Write] = []
         total_bytes = 0
         for unit in group_joined(writes) if self._is_split else [writes]:
-            size_bytes = sum(estimate_size(write.op) for write in unit)
+            size_bytes = sum(estimate_size(write.op, TRANSACTION_OVERHEAD_BYTES) for write in unit)
             if transaction and total_bytes + size_bytes > TARGET_TRANSACTION_BYTES:
                 yield transaction
                 transaction, total_bytes = [], 0

@@ -31,13 +31,11 @@ READ_ONLY = [AclEntry("world", "anyone", "r")]
 
 
 class MemoryPlanStorage(dict[tuple[str, int], bytes]):
-    async def save(self, section: str, number: int, content: bytes) -> None:
-        self[section, number] = content
+    async def save(self, section: str, pages: Mapping[int, bytes]) -> None:
+        self.update({(section, number): content for number, content in pages.items()})
 
-    async def replace(self, section: str, number: int, content: bytes | None) -> None:
+    async def remove(self, section: str, number: int) -> None:
         del self[section, number]
-        if content is not None:
-            self[section, number] = content
 
     async def load(self, section: str, number: int) -> bytes:
         return self[section, number]
@@ -63,16 +61,14 @@ class MemoryBaseline(dict[str, str]):
         )
         return Baseline(root, b"key", entries, pending)
 
-    async def save_pending(self, entries: Mapping[str, str | None]) -> None:
-        self.pending = {path: entry for path, entry in {**self.pending, **entries}.items() if entry is not None}
-
-    async def save(self, written: Mapping[str, str | None], unwritten: Mapping[str, str | None]) -> None:
+    async def save(self, written, unwritten, pending) -> None:
         for path, entry in {**unwritten, **written}.items():
             self.pending.pop(path, None)
             if entry is None:
                 self.pop(path, None)
             else:
                 self[path] = entry
+        self.pending = {path: entry for path, entry in {**self.pending, **pending}.items() if entry is not None}
 
 
 def make_context(tree: FakeTree) -> JobContext:
