@@ -186,7 +186,7 @@ async def _check_permissions(
 
 @router.post("/move", status=202, summary="Move or rename a subtree")
 async def move(request: ApiRequest, body: MoveRequest) -> JobResponse:
-    """Requires `subtree.move`.
+    """Requires `subtree.move`, and `znode.read` at the source.
 
     Up to 400 znodes are moved in one transaction. A larger subtree is copied, verified and then deleted. Znodes that
     differ at `to` and are skipped remain at `path`, with their ancestors.
@@ -195,6 +195,7 @@ async def move(request: ApiRequest, body: MoveRequest) -> JobResponse:
     _check_disjoint(body.path, body.to)
     for path in (body.path, body.to):
         await _check_permissions(request.auth, "subtree.move", _validate_non_root_path(path))
+    await permissions.check(request.auth, calls.READ, body.path)
     parameters = _extract_parameters(body)
     topmost_parent = await _get_topmost_parent(request.auth, "subtree.move", body.to, body.parents)
 

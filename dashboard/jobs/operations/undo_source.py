@@ -131,7 +131,9 @@ class UndoSource(HistorySource):
     async def items(self, *, data: bool = True) -> AsyncIterator[ZnodeItem]:
         for paths in self._iterate_batches():
             points = [self.touched[path].point for path in paths if self.has_earlier_state(path)]
-            items = self._client.iterate_past_znodes(self.path, self._before, points, acls_only=self.acls_only, data=data)
+            items = self._client.iterate_past_znodes(
+                self.path, self._before, points, acls_only=self.acls_only, data=data
+            )
             past = {item.path: item async for item in items}
             if self.acls_only:
                 await self._read_current([point.path for point in points])

@@ -64,6 +64,14 @@ class Side(NamedTuple):
     is_source: bool = False
 
 
+class ConflictError(Exception):
+    """Raised to stop a job at a znode that has changed since the dry run. The job then reports that conflict."""
+
+    def __init__(self, side: Side, path: str, change: Change) -> None:
+        super().__init__(f"{path}: {change}")
+        self.conflict = (side, path, change)
+
+
 class Write(msgspec.Struct, frozen=True, gc=False):
     """An operation that carries out ``step``.
 

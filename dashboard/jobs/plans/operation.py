@@ -9,7 +9,7 @@ from collections.abc import AsyncGenerator
 import msgspec
 
 from dashboard.jobs.choices import format_hint
-from dashboard.jobs.plans.applier import Applier, Side
+from dashboard.jobs.plans.applier import Applier, ConflictError, Side
 from dashboard.jobs.plans.history_check import HistoryCheck
 from dashboard.jobs.plans.plan import WRITE_STATUSES, JobPlan
 from dashboard.jobs.plans.write_warnings import UNCHECKED_WARNING, WriteWarningCheck
@@ -196,6 +196,8 @@ class SubtreeOperation(ABC):
         await self._context.announce_writes(int(fields.zxid, 16) + 1)
         try:
             await self._apply()
+        except ConflictError as error:
+            self._applier.add_conflict(*error.conflict)
         finally:
             await self._applier.flush()
         self._applier.raise_if_conflicts()

@@ -70,7 +70,9 @@ def digest_acl(acl: Sequence[AclEntry]) -> bytes:
 def _digest_acl(secret_key: str, acl: tuple[AclEntry, ...]) -> bytes:
     if any(ace.scheme == "auth" for ace in acl):
         return b""
-    return _digest(secret_key, msgspec.msgpack.encode(sorted({(ace.scheme, ace.id, *sorted(ace.perms)) for ace in acl})))
+    return _digest(
+        secret_key, msgspec.msgpack.encode(sorted({(ace.scheme, ace.id, *sorted(ace.perms)) for ace in acl}))
+    )
 
 
 def _digest(secret_key: str, data: bytes | None) -> bytes:

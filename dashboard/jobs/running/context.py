@@ -297,7 +297,9 @@ class BridgeClient:
         A znode ``is_changed_since`` if another one was created at its path later.
         """
         while points:
-            request = ReadPastSubtree(root, before, include_archive=True, points=list(points), acls_only=acls_only, data=data)
+            request = ReadPastSubtree(
+                root, before, include_archive=True, points=list(points), acls_only=acls_only, data=data
+            )
             page = await self._read(calls.HISTORY_SUBTREE, request)
             restricted, recreated = set(page.restricted), set(page.recreated)
             for entry in page.entries:

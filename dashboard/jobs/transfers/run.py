@@ -4,11 +4,12 @@ A plan has no data, so applying it reads the source again, and compares each zno
 """
 
 from collections.abc import AsyncIterator, Mapping
+from contextlib import aclosing
 
 from msgspec.structs import replace
 
 from dashboard.jobs.plans.access_check import AccessCheck
-from dashboard.jobs.plans.applier import Applier, Change, Side, Write, find_change
+from dashboard.jobs.plans.applier import Applier, ConflictError, Side, Write, find_change
 from dashboard.jobs.running.context import JobContext, format_paths, format_size, format_znodes
 from dashboard.jobs.running.saved_plan import Advance, Step
 from dashboard.jobs.subtree import is_below, merge_by_path, with_next
@@ -18,6 +19,7 @@ from dashboard.jobs.transfers.counter_run import CounterWriter
 from dashboard.jobs.transfers.counter_tracker import CounterTracker
 from dashboard.jobs.transfers.decisions import UNKNOWN_PARENT, Decision, Planner
 from dashboard.jobs.transfers.policy import TransferPolicy
+from dashboard.jobs.transfers.read_ahead import read_ahead
 from dashboard.jobs.transfers.steps import add_row, build_writes, compute_checksum, iterate_pairs
 from dashboard.jobs.transfers.tree_writer import TreeWriter
 from dashboard.live.bridge_connection import CallError
@@ -103,8 +105,8 @@ class TransferRun:
             ]
 
     async def _write_approved(self, counters: CounterWriter | None) -> None:
-        async with self._writer:
-            async for (step, decision), following in with_next(self.iterate_approved()):
+        async with self._writer, aclosing(read_ahead(self.iterate_approved(), _measure_values)) as approved:
+            async for (step, decision), following in with_next(approved):
                 has_children = following is not None and is_below(following[0].path, step.path)
                 writes = build_writes(self._target, step, decision)
                 if counters is None:
@@ -133,16 +135,16 @@ class TransferRun:
         if len(operations) > self._plan.summary.parent_count or (
             queue_czxid and queue_czxid != self._parent.identity[0]
         ):
-            self._stop(self._target, "", "parent-deleted")
+            raise ConflictError(self._target, "", "parent-deleted")
         if self._plan.summary.inherited_from not in ((), self._parent.identity):
-            self._stop(self._target, "", "parent-acl-changed")
+            raise ConflictError(self._target, "", "parent-acl-changed")
         self.parent_writes = [Write(op, Step("create", ""), self._target, "") for op in operations]
         self._plan.changed_root = operations[0].path if operations else self._target.root
 
     async def iterate_approved(self) -> AsyncIterator[tuple[Step, Decision]]:
         """Pair each step with the decision for the source's current znode.
 
-        Raise `JobFailedError` at the first znode that no longer matches the plan.
+        Raise `ConflictError` at the first znode that no longer matches the plan.
         """
         source = self._live_source or self._target
         start_zxid = int(await source.client.read_zxid(source.root), 16) if self._options.include_changes else 0
@@ -152,7 +154,7 @@ class TransferRun:
                 if decision.target is None and decision.action == "skip" and not decision.znode.unreadable:
                     continue
                 if not self._options.include_changes or decision.action != "create":
-                    self._stop(source, decision.path, "created")
+                    raise ConflictError(source, decision.path, "created")
                 # Copy only the znodes that existed when the job started. If two clusters are really the same ensemble,
                 # the destination can be inside the source, and the job would otherwise keep copying its own copies.
                 if decision.znode.czxid <= start_zxid:
@@ -163,19 +165,19 @@ class TransferRun:
             elif decision is not None:
                 yield step, self._approve(source, step, decision)
             elif not (self._options.include_changes and step.path):
-                self._stop(source, step.path, "deleted")
+                raise ConflictError(source, step.path, "deleted")
 
     def _approve(self, source: Side, step: Step, decision: Decision) -> Decision:
-        """Return what to do for ``step``. Raise `JobFailedError` if the current ``decision`` no longer matches it."""
+        """Return what to do for ``step``. Raise `ConflictError` if the current ``decision`` no longer matches it."""
         self._check_revisions(source, step, decision)
         is_included = self._options.include_changes and decision.action in ("overwrite", "same")
         is_same_state = step.checksum == compute_checksum(self._options, decision)
         if is_same_state and step.allows_new_data and "data" in decision.differs:
             return self._keep_new_data(decision)
         if not is_same_state and decision.acl_origin == "inherit":
-            self._stop(self._target, step.path, "parent-acl-changed")
+            raise ConflictError(self._target, step.path, "parent-acl-changed")
         if not is_same_state or (decision.action != step.action and not is_included):
-            self._stop(source, step.path, "changed")
+            raise ConflictError(source, step.path, "changed")
         # With `include_changes`, a znode may have become identical since the dry run, or stopped being so.
         if step.action == "same":
             self._report.counts["same"] -= 1
@@ -193,13 +195,9 @@ class TransferRun:
     def _check_revisions(self, source: Side, step: Step, decision: Decision) -> None:
         current = decision.target.revision if decision.target else None
         if change := find_change(step.revision, current, allows_new_data=step.allows_new_data):
-            self._stop(self._target, step.path, change)
+            raise ConflictError(self._target, step.path, change)
         if step.source and (change := find_change(step.source, decision.znode.revision)):
-            self._stop(source, step.path, change)
-
-    def _stop(self, side: Side, path: str, change: Change) -> None:
-        self._applier.add_conflict(side, path, change)
-        self._applier.raise_if_conflicts()
+            raise ConflictError(source, step.path, change)
 
     async def iterate_decisions(self) -> AsyncIterator[Decision]:
         planner = Planner(self._options.rules, self._parent)
@@ -212,3 +210,8 @@ class TransferRun:
         current_count = format_size(await self._target.client.count(self._target.root))
         state = f"{self._options.location} now has {current_count}."
         return [state] if self._has_locked_parents else [state, "Run the job again to resume."]
+
+
+def _measure_values(approved: tuple[Step, Decision]) -> int:
+    _, decision = approved
+    return len(decision.znode.data or b"") + len((decision.target and decision.target.data) or b"")
