@@ -104,7 +104,8 @@ def select_from_json(columns: dict[str, str]) -> str:
     kinds = {name: kind.partition(" ")[0] for name, kind in columns.items()}
     structure = ", ".join(f'"{name}": "{"VARCHAR" if kind == "BLOB" else kind}"' for name, kind in kinds.items())
     values = ", ".join(f"from_base64(r.{name})" if kind == "BLOB" else f"r.{name}" for name, kind in kinds.items())
-    return f"SELECT {values} FROM (SELECT unnest(from_json(?::JSON, '[{{{structure}}}]')) AS r)"
+    # Without the inner subquery, DuckDB would fold the text into constants while it plans, which doubles the time.
+    return f"SELECT {values} FROM (SELECT unnest(from_json((SELECT ?::VARCHAR), '[{{{structure}}}]')) AS r)"
 
 
 # The table `counters` holds the nonzero Stat counters that were seen during reconciliation, and by
