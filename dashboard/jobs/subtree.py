@@ -163,7 +163,7 @@ def is_unknown_acl(acl: Sequence[AclEntry] | None) -> bool:
 
 def has_hidden_digests(acl: Sequence[AclEntry]) -> bool:
     """Return whether the servers replaced digests with "x", as they do for sessions without the ADMIN permission."""
-    return any(ace.scheme == "digest" and ace.id.endswith(HIDDEN_DIGEST_SUFFIX) for ace in acl)
+    return _has_digest_ending(acl, HIDDEN_DIGEST_SUFFIX)
 
 
 def withhold_digests(item: ZnodeItem, prefixes: tuple[str, ...], suffix: str = f":{MASK}") -> ZnodeItem:
@@ -181,7 +181,14 @@ def withhold_digests(item: ZnodeItem, prefixes: tuple[str, ...], suffix: str = f
 
 def has_masked_digests(acl: Sequence[AclEntry]) -> bool:
     """Return whether Zooscope masked digests because the user is not allowed to export them."""
-    return any(map(is_masked, acl))
+    return _has_digest_ending(acl, MASK)
+
+
+def _has_digest_ending(acl: Sequence[AclEntry], suffix: str) -> bool:
+    for ace in acl:  # noqa: SIM110 - This runs for every znode, and a generator takes three times as long.
+        if ace.scheme == "digest" and ace.id.endswith(suffix):
+            return True
+    return False
 
 
 def _normalize_acl(acl: Sequence[AclEntry], masked_ids: set[str]) -> set[tuple[str, str, frozenset[str]]]:

@@ -132,7 +132,8 @@ class Planner:
         del self._parents[depth + 1 :]
         parent = self._parents[-1]
         origin, acl = self._choose_acl(source, target, parent)
-        decision = replace(self._compare(replace(source, acl=acl), target), acl_origin=origin, parent=parent)
+        znode = source if acl is source.acl else replace(source, acl=acl)
+        decision = replace(self._compare(znode, target), acl_origin=origin, parent=parent)
         current_acl = (target.acl if target else None) or list(UNKNOWN_ACL)
         is_comparable = origin in ("unchanged", "kept") and not is_unknown_acl(source.acl)
         if decision.action == "same" and is_comparable and not is_same_acl(source.acl or [], current_acl):
@@ -225,8 +226,7 @@ class Planner:
         """Return the znode as it should exist at the destination, or None if it is skipped."""
         if source.unreadable or source.is_excluded or (source.kind == "ephemeral" and self._rules.ephemerals == "skip"):
             return None
-        kind: ZnodeKind = "persistent" if source.kind == "ephemeral" else source.kind
-        return replace(source, kind=kind, owner="")
+        return replace(source, kind="persistent", owner="") if source.kind == "ephemeral" else source
 
 
 def _find_digest_problems(acl: Sequence[AclEntry]) -> list[Difference]:
