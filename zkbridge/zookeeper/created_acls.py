@@ -1,7 +1,7 @@
 """Remember the ACLs with which jobs have created znodes, so that nothing has to ask a server for them.
 
-A znode whose ``czxid`` is that of a job's transaction, and whose ``aversion`` is still 0, has the ACL that the job sent.
-Most transactions give all their znodes the same ACL, so one entry usually covers hundreds of znodes.
+A znode whose ``czxid`` is that of a job's transaction, and whose ``aversion`` is still 0, has the ACL that the job
+sent. Most transactions give all their znodes the same ACL, so one entry usually covers hundreds of znodes.
 """
 
 from collections import Counter

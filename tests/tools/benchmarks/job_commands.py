@@ -1,10 +1,7 @@
 """Time whole ``zooscope rm`` and ``zooscope restore`` commands, for many children of one parent.
 
-A time includes the start of the command and its dry run. Zooscope has just started, so ``rm`` also records the ACLs.
-The ensemble has one server, and the peers run once, without Zooscope.
-
-Over loopback, the time of zkCli's deleteall varies threefold on one machine, so only the comparison on a link with a
-delay has a target.
+A time includes the start of the command and its dry run. The first ``rm`` follows Zooscope's start, so it also records
+the ACLs. The second has them, as is usual. The ensemble has one server, and the peers run without Zooscope.
 """
 
 import tempfile
@@ -57,14 +54,17 @@ def serve(client: KazooClient, hosts: str) -> Iterator[Callable[[str, int], floa
 
 def run_rounds() -> Rounds:
     with temporary_ensemble(1) as ensemble, ensemble.client() as client:
-        deleteall = time_deleteall(client, ensemble.hosts, ZNODE_COUNT)
-        creation = time_seconds(create_leak, client, ZNODE_COUNT)
         while True:
+            deleteall = time_deleteall(client, ensemble.hosts, ZNODE_COUNT)
+            creation = time_seconds(create_leak, client, ZNODE_COUNT)
             with serve(client, ensemble.hosts) as time_command:
-                removal = time_command(REMOVE, 0)
+                first_removal = time_command(REMOVE, 0)
                 restore = time_command(f"restore {ROOT} --clients-stopped --yes", ZNODE_COUNT)
+                removal = time_command(REMOVE, 0)
+            name, peer = f"rm of {ZNODE_COUNT:,} znodes", "zkCli's deleteall"
             yield [
-                Metric(f"rm of {ZNODE_COUNT:,} znodes", removal, "s", deleteall, "zkCli's deleteall", is_headline=True),
+                Metric(name, removal, "s", deleteall, peer, max_ratio=0.5, is_headline=True),
+                Metric(f"{name} after the start", first_removal, "s", deleteall, peer, max_ratio=1, is_headline=True),
                 Metric(
                     f"restore of {ZNODE_COUNT:,} znodes", restore, "s", creation, "bare creation loop", is_headline=True
                 ),

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 from kazoo.client import KazooClient
-from kazoo.security import OPEN_ACL_UNSAFE, make_acl
+from kazoo.security import OPEN_ACL_UNSAFE, make_acl, make_digest_acl
 
 from tests.support.cli import Client
 from tests.support.ensemble import RunningEnsemble
@@ -280,3 +280,13 @@ def test_history_leaves_out_routine_changes_and_filters_by_author(cli: Client, c
         assert [each["id"] for each in cli.json(f"history /seen -r --author {author}") if each["path"]] == [
             change["id"]
         ]
+
+
+def test_copy_is_recorded_with_its_acls_and_large_values(cli: Client, client: KazooClient) -> None:
+    acl = [*OPEN_ACL_UNSAFE, make_digest_acl("bob", "secret", read=True)]
+    client.create("/original/private", bytes(range(256)) * 1_000, acl, makepath=True)
+    cli.text("cp /original /copy --yes")
+    cli.text("rm -r /copy --skip-acl-recording --yes")
+    cli.text("restore /copy --yes")
+    assert client.get_acls("/copy/private")[0] == acl
+    assert client.get("/copy/private")[0] == client.get("/original/private")[0]

@@ -1,9 +1,13 @@
-"""Test the sizes of a job's transactions, and the warning about a large addition."""
+"""Test the sizes of a job's transactions, what it reads, and the warning about a large addition."""
+
+import asyncio
+from contextlib import aclosing
 
 import pytest
 
 from dashboard.jobs.plans import applier, write_warnings
 from dashboard.jobs.transfers.decisions import TransferRules
+from dashboard.jobs.transfers.read_ahead import read_ahead
 from tests.unit.dashboard.jobs.fake_tree import FakeTree
 from tests.unit.dashboard.jobs.support import PlannedJob, create_move, make_copy
 
@@ -46,3 +50,35 @@ async def test_preview_warns_about_much_data_for_this_tree(
     tree = build_tree([copied_bytes])
     tree.add("/other", bytes(other_bytes))
     assert ("warnings" in (await make_copy(tree).plan()).report) == warns
+
+
+@pytest.mark.parametrize(("destination", "reads_values"), [("/copy", False), ("/other", True)])
+async def test_dry_run_reads_values_only_to_compare_them(destination: str, reads_values: bool) -> None:
+    tree = build_tree([10])
+    tree.add("/other")
+    job = make_copy(tree, destination)
+    await job.plan()
+    pages = [params for method, params, _ in tree.calls if method == "subtree.page" and params["path"] == "/a"]
+    assert any(params.get("data", True) for params in pages) == reads_values
+    await job.run()
+    assert tree.contents(destination) == tree.contents("/a")
+
+
+async def test_next_batch_is_prepared_during_a_write_but_no_further() -> None:
+    taken = []
+
+    async def produce():
+        for number in range(1_200):
+            taken.append(number)
+            yield number
+        raise LookupError
+
+    async with aclosing(read_ahead(produce(), lambda number: 0)) as numbers:
+        received = [await anext(numbers)]
+        for _ in range(100):
+            await asyncio.sleep(0)
+        assert len(taken) == 1_000
+        with pytest.raises(LookupError):
+            async for number in numbers:
+                received.append(number)
+    assert received == list(range(1_200))

@@ -368,6 +368,34 @@ async def test_job_reuses_only_the_acls_that_have_not_changed(
             assert "/app/same" in requested
 
 
+async def test_acls_of_a_jobs_creations_are_read_only_where_they_are_in_doubt(
+    ensemble: RunningEnsemble, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    requested: list[str] = []
+    monkeypatch.setattr(bulk_read, "GetAclRequest", lambda path: requested.append(path) or GetAclRequest(path))
+    anyone, reader = AclEntry("world", "anyone", "awrdc"), AclEntry("world", "anyone", "r")
+    digest = AclEntry("digest", READ_ONLY[1].id.id, "cdrwa")
+    acls = {
+        **dict.fromkeys(("", "/changed", "/recreated", "/same"), []),
+        "/duplicates": [anyone, AclEntry("ip", "10.0.0.1", "r"), anyone],
+        "/hidden-digest": [reader, digest],
+    }
+    ops = [Operation("create", f"/app{name}", acl=acl) for name, acl in acls.items()]
+    ops.append(Operation("create", "/app/temporary", acl=[reader], temporary_perms="ca"))
+    with ensemble.client() as client:
+        async with running_mirror(ensemble.hosts) as mirrored:
+            await wait_for_path(mirrored, "/")
+            subtrees = SubtreeClient(mirrored)
+            assert (await subtrees.apply(*ops)).done == len(ops)
+            client.set_acls("/app/changed", READ_ONLY[:1])
+            client.delete("/app/recreated")
+            client.create("/app/recreated", acl=READ_ONLY[:1])
+            reused = entries(await subtrees.pages("/app"))
+            assert set(requested) == {"/app/changed", "/app/hidden-digest", "/app/recreated", "/app/temporary"}
+            assert reused == entries(await SubtreeClient(mirrored).pages("/app"))
+            assert "/app/duplicates" in requested
+
+
 @pytest.mark.parametrize(
     ("pattern", "syntax", "count"), [("n1?", "glob", 10), (r"\An1\d\z", "regex", 10), ("(?m)n1.", "regex", 60)]
 )
