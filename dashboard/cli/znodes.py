@@ -14,7 +14,7 @@ from typing import Any, BinaryIO
 
 import click
 
-from dashboard.cli import job_questions, jobs, options, typed_text
+from dashboard.cli import job_questions, options
 from dashboard.cli.api import Api, Json
 from dashboard.cli.options import Znode
 from dashboard.cli.output import (
@@ -39,12 +39,13 @@ from dashboard.cli.reporting import Progress, escape
 from dashboard.cli.subtrees import Search, write_values
 from dashboard.cli.terminal import style_diff
 from dashboard.core.cli_command import LOCAL_CLI_COMMAND
-from dashboard.decoding import syntax
 from dashboard.decoding.declarations import decode_stored
 from dashboard.jobs.formats.git_files import is_lfs_pointer
 from zkbridge.common.abbreviation import escape_invisible
 from zkbridge.model.text import format_bytes, format_count
 from zkbridge.protocol.znodes import get_sequence_number, sequence_sort_key
+lazy from dashboard.cli import jobs, typed_text
+lazy from dashboard.decoding import syntax
 
 version_option = click.option("--version", type=int, metavar="N", help="Fail unless the znode has this version.")
 file_option = click.option(

@@ -435,6 +435,7 @@ class Deployment:
         urls["/api/history"] += ["/api/history?path=/&recursive=true&limit=1000&previous=true"]
         urls["/api/find"] += [f"/api/find?path=/&data=e&at={at}" for at in self.timestamps_ms[1:]]
         urls["/api/find"] += [f"/api/find?path=/&with_data=true{at}" for at in ("", f"&at={self.timestamps_ms[-1]}")]
+        urls["/api/sessions"] += ["/api/sessions"]  # In on-demand mode, a path cannot be a filter.
         urls["/api/znodes/poll"] += [
             f"/api/znodes/poll?path={area.child}&data_length={len(area.marker('value'))}" for area in areas
         ]
