@@ -2,6 +2,7 @@
 
 import ast
 import functools
+import graphlib
 import subprocess
 import sys
 from collections.abc import Iterable
@@ -210,6 +211,11 @@ def test_modules_import_only_from_their_own_or_lower_layers(package: str, layers
         if package not in (module, imported) and get_depth(imported, layers) < get_depth(module, layers)
     ]
     assert not violations
+
+
+def test_modules_have_no_import_cycles() -> None:
+    """Lazy imports and those inside functions count too."""
+    graphlib.TopologicalSorter({module: read_imports(file) - {module} for module, file in MODULES.items()}).prepare()
 
 
 def test_web_process_imports_only_the_shared_packages() -> None:

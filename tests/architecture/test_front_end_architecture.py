@@ -55,11 +55,10 @@ def get_feature(module: Path) -> str | None:
 
 
 def test_modules_have_no_import_cycles(imports: list[Import]) -> None:
-    """Type-only imports count toward cycles. Dynamic imports do not, because they let lower layers load higher ones."""
+    """Type-only and dynamic imports count too."""
     graph: graphlib.TopologicalSorter[Path] = graphlib.TopologicalSorter()
     for edge in imports:
-        if not edge.is_dynamic:
-            graph.add(edge.importer, edge.target)
+        graph.add(edge.importer, edge.target)
     graph.prepare()
 
 

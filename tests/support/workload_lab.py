@@ -37,6 +37,7 @@ SUPERVISOR_SCRIPT = """
 import asyncio, sys
 from pathlib import Path
 from zkbridge.lab.node_programs import NodeFactory
+from zkbridge.lab.commands import create_supervisor
 from zkbridge.lab.supervisor import LabSupervisor
 from zkbridge.launcher import run_dir
 from zkbridge.lab.process_log import ProcessLogWriter
@@ -45,7 +46,7 @@ from zkbridge.launcher.supervisor import Program
 async def main(home, hosts, *program):
     run, _ = run_dir.create(Path(home), "test")
     records = run.path / "records.jsonl"
-    supervisor = LabSupervisor(run, ProcessLogWriter(records))
+    supervisor = create_supervisor(run, ProcessLogWriter(records))
     await supervisor.start()
     command = [sys.executable, *program, "--records", str(records), "--journal", str(run.path / "journal.jsonl")]
     supervisor.nodes = NodeFactory(Program("node", "node", command, run.logs), 40, lambda: hosts)

@@ -8,8 +8,11 @@ from typing import Literal
 
 from zkbridge.lab import rpc
 from zkbridge.lab.links import LinkState, parse_server_number
-from zkbridge.lab.network import RelayError
+from zkbridge.lab.network import Network, RelayError
+from zkbridge.lab.process_log import ProcessLogWriter
 from zkbridge.lab.servers import LabServers
+from zkbridge.lab.supervisor import LabSupervisor
+from zkbridge.launcher.run_dir import RunDirectory
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Message
 from zkbridge.protocol.lab import (
@@ -25,7 +28,15 @@ from zkbridge.protocol.lab import (
     TakeDownServer,
     Target,
 )
-lazy from zkbridge.lab.supervisor import LabSupervisor
+
+
+def create_supervisor(
+    run_dir: RunDirectory, records: ProcessLogWriter, network: Network | None = None
+) -> LabSupervisor:
+    """Return a supervisor that serves the lab's commands."""
+    supervisor = LabSupervisor(run_dir, records, network)
+    SupervisorCommands(supervisor).register(supervisor.responder)
+    return supervisor
 
 
 class ServerProvisioner:

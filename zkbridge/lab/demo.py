@@ -6,12 +6,12 @@ import sys
 from zkbridge.common import LAB_MARKER_FILE
 from zkbridge.common.clusters import DEFAULT_MAX_CHILDREN, Cluster
 from zkbridge.lab import credentials, description, fenced_storage, network
+from zkbridge.lab.commands import create_supervisor
 from zkbridge.lab.java import Java
 from zkbridge.lab.node_programs import NodeFactory
 from zkbridge.lab.process_log import ProcessLogReader, ProcessLogWriter
 from zkbridge.lab.records import LabState
 from zkbridge.lab.servers import EnsemblePlan, LabServers, plan_ensemble
-from zkbridge.lab.supervisor import LabSupervisor
 from zkbridge.launcher.ports import free_ports
 from zkbridge.launcher.run_dir import RunDirectory
 from zkbridge.launcher.site import (
@@ -76,7 +76,7 @@ class Demo(Site):
         (run.web / LAB_MARKER_FILE).touch()
         self.records = run.path / "records.jsonl"
         lab_network = network.Network(run.path, run.sockets) if is_relayed else None
-        self.lab = LabSupervisor(run, ProcessLogWriter(self.records), lab_network)
+        self.lab = create_supervisor(run, ProcessLogWriter(self.records), lab_network)
         super().__init__(self.lab, commands, address, (cluster,), terminal, trace_port)
         self.trace_host = address.host  # Students connect their own clients to the lab.
         self.java = java

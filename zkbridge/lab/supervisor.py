@@ -8,7 +8,6 @@ from collections.abc import Callable
 
 from zkbridge import ipc
 from zkbridge.lab import rpc
-from zkbridge.lab.commands import SupervisorCommands
 from zkbridge.lab.faults import FaultInjector
 from zkbridge.lab.network import Network, RelayError
 from zkbridge.lab.node_names import get_node_number
@@ -30,7 +29,8 @@ logger = logging.getLogger(__name__)
 class LabSupervisor(Supervisor):
     """Supervise the lab's processes and accept commands on a Unix socket.
 
-    ``network`` is None if the platform does not support network faults.
+    ``network`` is None if the platform does not support network faults. `commands.create_supervisor` returns one whose
+    ``responder`` has the commands' handlers.
     """
 
     def __init__(self, run_dir: RunDirectory, records: ProcessLogWriter, network: Network | None = None) -> None:
@@ -45,8 +45,7 @@ class LabSupervisor(Supervisor):
         self.reserved_servers: set[str] = set()
         # Held while nodes are counted and started, so that concurrent requests cannot exceed the node limit.
         self._node_lock = asyncio.Lock()
-        self._responder = rpc.Responder("supervisor")
-        SupervisorCommands(self).register(self._responder)
+        self.responder = rpc.Responder("supervisor")
         self._listener: asyncio.Server | None = None
 
     def find(self, name: str) -> Program:
@@ -71,7 +70,7 @@ class LabSupervisor(Supervisor):
 
     async def _handle_connection(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         request = await ipc.receive(reader, rpc.request_decoder)
-        await self._responder.respond(writer, request)
+        await self.responder.respond(writer, request)
 
     def write(self, record: ProcessRecord) -> None:
         """Append a record to the process log. Errors are only logged, so that a full disk does not block actions."""

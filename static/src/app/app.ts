@@ -15,6 +15,7 @@ import type { ClockReading } from "../ui/clock";
 import type { Services } from "../ui/services";
 import type { ThemeSwitcher } from "../ui/theme";
 import { ActionRunner } from "./action_runner";
+import { ConfirmDialog } from "./confirm_dialog";
 import type { LabController } from "./lab";
 import { lab, loadLab } from "./lab_loader";
 import { DEFAULT_GROUP, GroupSubscription, Navigation } from "./navigation";
@@ -304,6 +305,8 @@ export class App {
       isLecturer: () => this.permissionNames.has("scenario.run"),
       getServerNow: () => this.connection.serverNow,
       applyRoute: (route) => this.applyRoute(route),
+      confirmEndOfClass: (onConfirm) =>
+        services.dialogs.open(new ConfirmDialog({ method: "classroom.end", id: "" }, onConfirm)),
       dispatch: (command) => this.dispatch(command),
       onChange,
     });

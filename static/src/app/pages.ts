@@ -4,7 +4,6 @@ import { loadActivityPage } from "../features/events";
 import { loadHealthPage } from "../features/health";
 import { loadSessionsPage } from "../features/sessions";
 import type { PageName, ViewState } from "../live/view";
-import { lab } from "./lab_loader";
 
 export interface Page {
   name: PageName;
@@ -14,7 +13,7 @@ export interface Page {
   icon: string;
   /** The keyboard shortcut that opens the page in the demo and in a recording file. */
   key: string;
-  /** Renders the page. The overview and znodes pages have no such function, because the shell lays them out itself. */
+  /** Renders the page. The shell itself renders the overview, the znodes page, and the pages of the lab. */
   render?: () => unknown;
   /** Loads the module that defines the page's custom element. */
   load?: () => Promise<unknown>;
@@ -93,7 +92,6 @@ export const PAGES: readonly Page[] = [
     title: "Lab",
     icon: "i-lab",
     key: "l",
-    render: () => lab?.renderLabPage(),
     labOnly: true,
   },
   {
@@ -102,7 +100,6 @@ export const PAGES: readonly Page[] = [
     title: "Classroom",
     icon: "i-users",
     key: "w",
-    render: () => lab?.renderProjectorView(),
     labOnly: true,
   },
 ];

@@ -42,6 +42,12 @@ import "./splitter";
 import "./topbar";
 import "./shell.css";
 
+/** These are not in `PAGES`, because the lab's code imports the router, which imports `PAGES`. */
+const LAB_PAGES: Partial<Record<ViewState["page"], () => unknown>> = {
+  lab: () => lab?.renderLabPage(),
+  classroom: () => lab?.renderProjectorView(),
+};
+
 /** Renders the bar with which a lecturer leads the class through the pages, and students follow along. */
 function renderFollowBar(view: ViewState): unknown {
   const isLecturerPresenting = view.presentationMode && view.following.isLeading;
@@ -95,8 +101,9 @@ function renderPage(view: ViewState): unknown {
   if (isApplicationListLayout(view))
     return html`<zs-account-notice></zs-account-notice><zs-production-overview></zs-production-overview>`;
   const page = getPage(view.page);
+  const render = page.render ?? LAB_PAGES[page.name];
   // The overview and znodes pages have no `render`.
-  if (!page.render) return nothing;
+  if (!render) return nothing;
   // `data_directory` is set when ZooKeeper's files are viewed offline.
   if (page.needsServers && view.status?.data_directory)
     return html`<h1 class="title">${page.title}</h1>
@@ -104,7 +111,7 @@ function renderPage(view: ViewState): unknown {
 
   // The classroom page shows the question itself.
   const question = view.page === "classroom" ? nothing : lab?.renderQuestionPanel(view, { isCompact: true });
-  return html`${lab?.renderScenarioBar(view)}${page.render()}${question}`;
+  return html`${lab?.renderScenarioBar(view)}${render()}${question}`;
 }
 
 /** Renders a heading for screen readers, because the overview and the tree have no visible title. */

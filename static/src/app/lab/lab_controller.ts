@@ -7,7 +7,6 @@ import type { Command } from "../../live/view";
 import type { TimeTravel } from "../../playback/time_travel";
 import { Preference } from "../../ui/preference";
 import type { Services } from "../../ui/services";
-import { ConfirmDialog } from "../confirm_dialog";
 import { formatRoute, parseRoute, type Route } from "../router";
 
 const MAX_DRIFT_MS = 700;
@@ -44,6 +43,8 @@ interface LabControllerOptions {
   isLecturer: () => boolean;
   getServerNow: () => number;
   applyRoute: (route: Route) => void;
+  /** Asks whether to end the class. The app opens the dialog, because the dialog's module loads this one. */
+  confirmEndOfClass: (onConfirm: () => void) => void;
   dispatch: (command: Command) => void;
   onChange: () => void;
 }
@@ -87,7 +88,6 @@ export class LabController {
   }
 
   handleCommand(command: Command): void {
-    const { dialogs } = this.options.services;
     switch (command.type) {
       case "workload":
         return void this.runWorkloadAction(command.act, command.body);
@@ -95,9 +95,7 @@ export class LabController {
         return this.switchScenario(command.run, command.name);
       case "classroom-action":
         if (command.act !== "end") return void this.runClassroomAction(command.act, command.body);
-        return dialogs.open(
-          new ConfirmDialog({ method: "classroom.end", id: "" }, () => void this.runClassroomAction("end")),
-        );
+        return this.options.confirmEndOfClass(() => void this.runClassroomAction("end"));
       case "lead-class":
         return this.following.setLeading(command.on);
       case "follow-class":

@@ -27,6 +27,7 @@ SUPERVISOR_SCRIPT = """
 import asyncio, signal, sys
 from pathlib import Path
 from zkbridge.lab.node_programs import NodeFactory
+from zkbridge.lab.commands import create_supervisor
 from zkbridge.lab.supervisor import LabSupervisor
 from zkbridge.launcher import run_dir
 from zkbridge.lab.process_log import ProcessLogWriter
@@ -35,7 +36,7 @@ from zkbridge.launcher.supervisor import Program
 async def main():
     run, killed = run_dir.create(Path(sys.argv[1]), "test")
     print(len(killed), flush=True)
-    supervisor = LabSupervisor(run, ProcessLogWriter(run.path / "records.jsonl"))
+    supervisor = create_supervisor(run, ProcessLogWriter(run.path / "records.jsonl"))
     await supervisor.start()
     sleep = [sys.executable, "-c", "import time; time.sleep(600)"]
     supervisor.nodes = NodeFactory(Program("node", "node", sleep, run.logs), 3, lambda: "127.0.0.1:1")
