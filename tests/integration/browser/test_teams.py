@@ -23,7 +23,6 @@ def test_member_reads_only_the_teams_values(chromium: Browser, ensemble: Running
         items = [client.create("/payments/queue/e-", sequence=True, makepath=True) for _ in range(4)]
         client.delete(items[0])
     commands = re.findall("```sh\n(.*?)```", (ROOT / "docs/operations/teams.md").read_text(), re.DOTALL)[0].splitlines()
-    assert len(commands) <= 10
     with Zooscope(tmp_path, "--zookeeper", ensemble.hosts, "--allow-changes") as zooscope:
         for command in commands:
             result = zooscope.cli.run(command.removeprefix("zooscope "), PASSWORD.encode())

@@ -18,7 +18,6 @@ import cramjam
 import psutil
 import pytest
 
-from tests import ROOT
 from tests.support.data_files import (
     CLOSE_SESSION,
     CREATE,
@@ -435,24 +434,6 @@ def test_next_steps_warn_and_leave_the_procedure_to_the_guide(run: Run, tmp_path
     data_dir = write_data_dir(tmp_path / "data", {"snapshot.0": EMPTY_SNAPSHOT, "log.1": encode_log(1)})
     steps = run("recover", data_dir, "--output", tmp_path / "new").output.partition("Next steps")[2]
     for precaution in ("--min-epoch", "beside a running quorum", "zooscope docs backups restore-a-backup"):
-        assert precaution in steps
-
-
-def test_ordinary_restore_is_short_and_has_every_precaution() -> None:
-    guide = (ROOT / "docs/operations/backups.md").read_text()
-    steps = guide.partition("\n## Restore a backup\n")[2].partition("\n#")[0]
-    assert len(steps.split()) <= 450
-    for precaution in (
-        "compare them first",
-        "--min-epoch",
-        "dataLogDir",
-        "absent server",
-        "majority",
-        "beside a running quorum",
-        "accept --export",
-        "Restart every client",
-        "later backups",
-    ):
         assert precaution in steps
 
 

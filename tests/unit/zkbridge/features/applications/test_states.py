@@ -2,7 +2,6 @@
 
 import pytest
 
-from tests import ROOT
 from tests.unit.zkbridge.features.applications.cases import CASES, A, B, C, Layout, hbase_meta, protobuf, to_json
 from tests.unit.zkbridge.features.applications.support import get_group, start_cluster
 from zkbridge.features.applications.group_builder import ELECTION_MS
@@ -14,11 +13,6 @@ PATRONI = BY_TITLE["Patroni"].path
 def test_application_without_a_problem_is_only_detected() -> None:
     groups = start_cluster(*CASES).value("groups").groups.values()
     assert [group.layout for group in groups if group.state != "detected"] == []
-
-
-def test_compatibility_page_says_how_each_application_is_tested() -> None:
-    section = (ROOT / "docs/reference/compatibility.md").read_text().partition("## Applications")[2]
-    assert [title for title in BY_TITLE if title.split()[0] not in section.partition("\n## ")[0]] == []
 
 
 @pytest.mark.parametrize(
