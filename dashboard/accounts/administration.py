@@ -13,7 +13,7 @@ from django.conf import settings
 from django.contrib.auth import get_user_model
 from django.contrib.auth.models import Group, User
 from django.db import transaction
-from django.db.models import Q
+from django.db.models import Max, Q
 from django.utils import timezone
 
 from dashboard.accounts import (
@@ -214,6 +214,8 @@ def build_directory(can_view_cluster: Callable[[str], bool]) -> dict[str, Any]:
     sso_roles = SsoGroupMembership.objects.filter(group__name__in=ROLES.values())
     ids_with_sso_role = set(sso_roles.values_list("user_id", flat=True))
     tokens = ApiToken.objects.select_related("user").filter(revoked_at=None, expires_at__gt=timezone.now())
+    # Revoked and expired tokens count too, because their use was the account's.
+    token_uses = dict(ApiToken.objects.order_by().values_list("user_id").annotate(Max("last_used_at")))
     return {
         "users": [
             {
@@ -223,7 +225,7 @@ def build_directory(can_view_cluster: Callable[[str], bool]) -> dict[str, Any]:
                 "active": user.is_active,
                 "auth_method": _get_auth_method(user),
                 "created_at": user.date_joined,
-                "last_seen_at": user.last_login,
+                "last_seen_at": max(filter(None, (user.last_login, token_uses.get(user.pk))), default=None),
                 "grants": _serialize_grants(user, can_view_cluster),
             }
             for user in users.list_users()

@@ -89,6 +89,8 @@ class Filters:
     # Both bounds are in ISO 8601 format, and in UTC by default. A date without a time includes the whole day.
     since: str = ""
     until: str = ""
+    # A dry run that has failed is always listed, because it can be the only record of a refused attempt to write.
+    include_dry_runs: bool = True
 
 
 @dataclass(frozen=True)
@@ -123,6 +125,9 @@ def search(filters: Filters, visibility: Visibility) -> QuerySet[AuditEntry]:
     )
     if not visibility.has_security_access:
         entries = entries.alias(requires=_get_parameter("requires")).exclude(requires=HEALTH_SECURITY)
+    if not filters.include_dry_runs:
+        is_dry_run = Q(dry_run="true") & ~Q(result=AuditEntry.Result.FAILED)
+        entries = entries.alias(dry_run=_get_parameter("dry_run")).exclude(is_dry_run)
     if filters.user:
         entries = entries.filter(user=filters.user)
     if filters.action:

@@ -39,6 +39,7 @@ class FilterForm(forms.Form):
     result = forms.ChoiceField(required=False, choices={"": "All"} | {result: result for result in RESULTS})
     since = forms.CharField(required=False, widget=_text_input("2026-01-31"))
     until = forms.CharField(required=False, widget=_text_input("2026-01-31"))
+    dry_runs = forms.ChoiceField(required=False, choices={"": "Hide", "show": "Show"})
     before = forms.IntegerField(required=False)
 
 
@@ -49,6 +50,8 @@ async def audit_view(request: HttpRequest, user: SignedInUser, cluster_permissio
     is_valid = form.is_valid()
     filters = {name: value for name, value in form.cleaned_data.items() if value}
     cursor = filters.pop("before", None)
+    query = dict(filters)
+    include_dry_runs = filters.pop("dry_runs", "") == "show"
     entries: list[AuditEntry] = []
     removed_titles: dict[str, str] = {}
     next_cursor = None
@@ -56,7 +59,8 @@ async def audit_view(request: HttpRequest, user: SignedInUser, cluster_permissio
         visibility = await permissions.get_audit_visibility(user)
         removed_titles = visibility.removed_clusters
         try:
-            entries, next_cursor = await search.get_page(Filters(**filters), visibility, cursor, PAGE_SIZE)
+            page_filters = Filters(**filters, include_dry_runs=include_dry_runs)
+            entries, next_cursor = await search.get_page(page_filters, visibility, cursor, PAGE_SIZE)
         except InvalidFilterError as error:
             form.add_error(error.field, str(error))
     titles = await permissions.get_visible_titles(user)
@@ -69,8 +73,11 @@ async def audit_view(request: HttpRequest, user: SignedInUser, cluster_permissio
     context = {
         "form": form,
         "rows": rows,
-        "query": urlencode(filters),
-        "next_page_query": urlencode({**filters, "before": next_cursor}) if next_cursor else "",
+        "query": urlencode(query),
+        # A download is a record, so it always has the dry runs, which it marks.
+        "download_query": urlencode(filters),
+        "include_dry_runs": include_dry_runs,
+        "next_page_query": urlencode({**query, "before": next_cursor}) if next_cursor else "",
         "is_first_page": cursor is None,
     }
     return await render_page(request, "audit.html", user, cluster_permissions, context, 400 if form.errors else 200)

@@ -1,6 +1,7 @@
 """Tests for managing users through /users and /api/users, including protection against privilege escalation."""
 
 import re
+from datetime import datetime
 from typing import Any
 
 import pytest
@@ -92,6 +93,17 @@ async def test_api_supports_every_user_command_and_audits_it(ann: SignedInUser, 
     [group] = [item for item in directory["groups"] if item["name"] == "viewers"]
     assert group["grants"] == [{"permission": "znode.create", "prefix": "/scratch", "cluster": DEFAULT_CLUSTER}]
     await sign_in(hub, "bob", f"{PASSWORD} two")
+
+
+async def test_using_a_token_counts_as_being_seen(ann: SignedInUser) -> None:
+    await add("deploy", PASSWORD, "operator", "a test")
+    user = await get_user_model().objects.aget(username="deploy")
+    _, secret = await sync_to_async(api_tokens._issue)(user, "ci", [], 1)
+    assert (await ann.browser.get("/api/users")).json()["users"][1]["last_seen_at"] is None
+    await sync_to_async(api_tokens.authenticate)(secret)
+    used_at = (await ApiToken.objects.aget(name="ci")).last_used_at
+    last_seen_at = (await ann.browser.get("/api/users")).json()["users"][1]["last_seen_at"]
+    assert datetime.fromisoformat(last_seen_at) == used_at
 
 
 @pytest.mark.parametrize(

@@ -3,6 +3,7 @@
 import csv
 import io
 import json
+import re
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from typing import Any
@@ -366,7 +367,9 @@ async def test_dry_runs_and_restores_are_shown_as_such(database: None, operator:
     ]
     assert await list_entry_numbers(operator, action="subtree.restore") == [1]
     assert await list_entry_numbers(operator, action="subtree.import") == [2]
-    page = (await operator.browser.get("/audit")).content.decode().partition("<tbody>")[2]
+    default_page = (await operator.browser.get("/audit")).content.decode().partition("<tbody>")[2]
+    assert re.findall(r"subtree\.\w+", default_page) == ["subtree.import", "subtree.restore"]
+    page = (await operator.browser.get("/audit", {"dry_runs": "show"})).content.decode().partition("<tbody>")[2]
     for output in (page, (await sync_to_async(invoke)("audit")).output):
         assert ("subtree.move (dry run)" in output, "subtree.restore" in output) == (True, True)
         assert output.count("(dry run)") == 1
