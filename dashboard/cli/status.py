@@ -180,7 +180,8 @@ def _write_cluster(cluster: Json, servers: list[Json], applications: list[Json] 
         ["server", "role", *server_columns],
         [[server["id"], format_role(server), *map(server.get, server_columns)] for server in servers],
     )
-    _write_section(["application", "path", "status", "leader", "members"], build_application_rows(applications or []))
+    leader = "holder" if all(app.get("hold") for app in applications or []) else "leader"
+    _write_section(["application", "path", "status", leader, "members"], build_application_rows(applications or []))
     _write_section(
         ["severity", "check", "problem"],
         [

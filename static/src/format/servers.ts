@@ -41,6 +41,11 @@ export function isServing(server: Server): boolean {
   return ["leader", "follower", "observer"].includes(getServerState(server));
 }
 
+/** Whether the cluster is one server without a quorum, which has no elections and no membership to change. */
+export function isStandalone(servers: Readonly<Record<string, Server>> = {}): boolean {
+  return Object.values(servers).some(({ role }) => role === "standalone");
+}
+
 type RoleLabels = Record<Server["role"], string>;
 
 export const ROLE_LABELS: RoleLabels = {

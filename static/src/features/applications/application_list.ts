@@ -100,7 +100,8 @@ export class ApplicationList extends AppComponent {
         ${groups.length > SHORT_LIST_LENGTH || this.filter.value ? this.renderFilter() : nothing}
       </header>
       <div class="application-columns" aria-hidden="true">
-        <span>Status</span><span>Name</span><span class="application-leader">${getLeaderHeading(view)}</span
+        <span>Status</span><span>Name</span
+        ><span class="application-leader">${getLeaderHeading(view, Object.values(view.groups?.groups ?? {}))}</span
         ><span>Members</span><span>Details</span>
         ${this.hasLeaderHistory ? leaderBarTitle : nothing}
       </div>

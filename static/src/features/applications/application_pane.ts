@@ -4,6 +4,7 @@ import { customElement, property } from "lit/decorators.js";
 import { clusterUrl } from "../../api/urls";
 import { escapeInvisible, renderZnodePath } from "../../format/names";
 import { nameOf } from "../../format/paths";
+import { capitalize } from "../../format/text";
 import { formatAge, formatPointInTime } from "../../format/times";
 import { renderTruncatedName } from "../../format/truncated_names";
 import { getLeaderQualifier } from "../../live/nodes";
@@ -88,7 +89,8 @@ function renderCurrentTerm(group: Group, term: Leadership | undefined, now: numb
   const isCurrent = term && term.until === undefined && (!term.leader || term.session === group.leader_session);
   if (!isCurrent) return nothing;
   const suffix = term.since_or_earlier ? " or earlier" : `, ${formatAge(now - term.since)}`;
-  return html`<dt>${term.leader ? "Leader since" : "No leader since"}</dt>
+  const title = group.kind === "lock" ? "holder" : "leader";
+  return html`<dt>${term.leader ? capitalize(title) : `No ${title}`} since</dt>
     <dd>${formatPointInTime(term.since, now)}${suffix}</dd>`;
 }
 

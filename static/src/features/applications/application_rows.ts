@@ -186,8 +186,8 @@ export class RowRenderer {
       <span class="application-name" data-tooltip=${escapeInvisible(path)}>
         <b>${renderTruncatedName(getApplicationName(group), allNames)}</b> <small>${formatLayout(group)}</small>
       </span>
-      <span class="application-leader ${leader ? "has-leader" : ""}" data-label=${getLeaderHeading(view)}
-        ><span class="visually-hidden">${getLeaderHeading(view)}: </span
+      <span class="application-leader ${leader ? "has-leader" : ""}" data-label=${getLeaderHeading(view, [group])}
+        ><span class="visually-hidden">${getLeaderHeading(view, [group])}: </span
         >${leader ? renderTruncatedName(getMemberName(leader)) : "–"}</span
       >
       <span class="application-size" data-label="Members"
@@ -220,6 +220,10 @@ export class RowRenderer {
   }
 }
 
-export function getLeaderHeading(view: ViewState): string {
-  return capitalize(`${getLeaderQualifier(view)}leader`);
+/** Names the column that has the leaders of `groups`. A lock has a holder instead. */
+export function getLeaderHeading(view: ViewState, groups: readonly Group[]): string {
+  const lockCount = groups.filter(({ kind }) => kind === "lock").length;
+  let title = "leader";
+  if (lockCount) title = lockCount === groups.length ? "holder" : "leader or holder";
+  return capitalize(`${getLeaderQualifier(view)}${title}`);
 }

@@ -150,17 +150,17 @@ function describeLockOrElection(
   group: Group | undefined,
   { brief, now }: Required<CaptionOptions>,
 ): string {
-  if (diagram.leaderless) return "No quorum: ZooKeeper cannot confirm or change the leader.";
+  const role = group?.kind === "lock" ? "lock holder" : "leader";
+  if (diagram.leaderless) return `No quorum: ZooKeeper cannot confirm or change the ${role}.`;
   const rivals = getRivalLeaders(diagram).map(({ name }) => escapeInvisible(name));
   if (rivals.length) return `Split brain: ${formatList(rivals)} each believe that they lead.`;
   // `blocked_by` is a persistent znode with the lowest number. No session expiry deletes it, so no candidate can win.
   if (diagram.blocked_by) {
-    const role = group?.kind === "lock" ? "lock holder" : "leader";
     return `No ${role}: no session owns ${abbreviateZnode(diagram.blocked_by)}, the lowest number.`;
   }
   if (group?.first_by_name) {
     const [lowest, first] = [group.members[0]!.path, group.first_by_name].map(abbreviateZnode);
-    return `Leader unclear: ${lowest} has the lowest number, but ${first} is first by name.`;
+    return `${group.kind === "lock" ? "Holder" : "Leader"} unclear: ${lowest} has the lowest number, but ${first} is first by name.`;
   }
   if (group && isApplicationSpecific(group)) return describeApplication(diagram, group);
   const watches = brief ? "" : describeWatches(diagram, now);

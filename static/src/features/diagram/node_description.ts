@@ -31,6 +31,11 @@ function getLeaderTitle(diagram: Diagram): string {
   return escapeInvisible(diagram.leader_title || "leader");
 }
 
+/** Returns the predicate for the node that is first in line, as in "atlas leads". */
+function getLeaderPredicate(diagram: Diagram): string {
+  return diagram.leader_title === "holder" ? "holds the lock" : "leads";
+}
+
 /** Returns a short label such as "leader" or "3rd in line". */
 export function formatNodeRole(node: Node, diagram: Diagram): string {
   if (isPausedWithoutSession(node) || isRunningWithoutSession(node)) return "no session";
@@ -80,14 +85,19 @@ function describeLeader(node: Node, diagram: Diagram): SentencePart[] {
   // A leader that misses heartbeats keeps its znode, and therefore its role, until its session expires.
   const role = diagram.leader_title ? `It is the ${getLeaderTitle(diagram)}` : "It leads";
   const cause = isChosenBySequenceNumber && !diagram.leader_title ? ", because its number is the lowest" : "";
-  const reason = isAlive ? `${role}${cause}. ` : "According to the tree it still leads. ";
+  const reason = isAlive ? `${role}${cause}. ` : `According to the tree it still ${getLeaderPredicate(diagram)}. `;
   const successorId = diagram.successor;
   if (!isChosenBySequenceNumber)
     return successorId
       ? [reason, linkTo(successorId, diagram), " is on standby."]
       : [reason, "The tree does not show who would take over."];
   if (!successorId) return [reason, "It has no successor."];
-  return [reason, isAlive ? "If it fails, " : "When its znode is deleted, ", linkTo(successorId, diagram), " leads."];
+  return [
+    reason,
+    isAlive ? "If it fails, " : "When its znode is deleted, ",
+    linkTo(successorId, diagram),
+    ` ${getLeaderPredicate(diagram)}.`,
+  ];
 }
 
 /** States the follower's role, what a failure would change, and which nodes it watches if that is known. */
@@ -124,7 +134,7 @@ function describeWatchedNodes(node: Node, diagram: Diagram, predecessor: Node | 
     parts.push(linkTo(watched.id, diagram));
     // The state is then "paused" or "unresponsive".
     if (isMissingHeartbeats(watched)) parts.push(`, which is ${watched.state}`);
-    else if (watched.is_leader) parts.push(", the leader");
+    else if (watched.is_leader) parts.push(`, the ${getLeaderTitle(diagram)}`);
   }
   if (predecessor && !watchedNodes.includes(predecessor))
     parts.push("; not its predecessor, ", linkTo(predecessor.id, diagram));
@@ -136,11 +146,12 @@ function describePromotion(node: Node, diagram: Diagram, predecessor: Node): Sen
   const subject = linkTo(node.id, diagram);
   const newPosition = predecessor.position!;
   const failure = isMissingHeartbeats(predecessor) ? " expires, " : " fails, ";
-  const promotion = newPosition === 1 ? " leads." : ` moves up to ${formatOrdinal(newPosition)}.`;
+  const promotion =
+    newPosition === 1 ? ` ${getLeaderPredicate(diagram)}.` : ` moves up to ${formatOrdinal(newPosition)}.`;
   const parts = [" If ", linkTo(predecessor.id, diagram), failure, subject, promotion];
   // In second place, the node would be one more failure away from leading, so that failure is described as well.
   if (newPosition === 2 && diagram.leader && diagram.leader !== predecessor.id)
-    parts.push(" If ", linkTo(diagram.leader, diagram), " then fails, ", subject, " leads.");
+    parts.push(" If ", linkTo(diagram.leader, diagram), " then fails, ", subject, ` ${getLeaderPredicate(diagram)}.`);
   return parts;
 }
 

@@ -8,6 +8,7 @@
 // - `election_ms`: the part of the outage that the election took.
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
+import { isStandalone } from "../../format/servers";
 import { formatAge, formatDuration, formatTimeAgo, formatTimeOfDay } from "../../format/times";
 import type { LeaderTerm, Servers } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
@@ -54,8 +55,7 @@ const MAX_VISIBLE_TERMS = 12;
 /** Lists the leader of each epoch and how long its election took. A standalone server has no elections. */
 export function renderLeaderHistory(view: ViewState, servers: Servers | null): unknown {
   const terms = servers ? getLeaderTerms(servers) : [];
-  const isStandalone = Object.values(view.ensemble?.servers ?? {}).some(({ role }) => role === "standalone");
-  if (isStandalone && terms.length < 2) return nothing;
+  if (isStandalone(view.ensemble?.servers) && terms.length < 2) return nothing;
   const emptyMessage = servers ? "Zooscope has not seen a leader yet." : "No data yet.";
   const emptyState = html`<p class="status-note">${emptyMessage}</p>`;
   return html`<section aria-labelledby="leader-history-title">

@@ -6,6 +6,7 @@ import { ref } from "lit/directives/ref.js";
 import type { ReconfigPreview, Reconfigure, ServerSpec } from "../../api/endpoints";
 import { escapeInvisible } from "../../format/names";
 import { pluralize } from "../../format/numbers";
+import { isStandalone } from "../../format/servers";
 import type { ErrorInfo, Quorum } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
 import { AppComponent } from "../../ui/app_component";
@@ -318,7 +319,7 @@ function renderFields(
 }
 
 export function canReconfigure(view: ViewState): boolean {
-  return view.permissions.has("ensemble.reconfig") && !view.readOnly;
+  return view.permissions.has("ensemble.reconfig") && !view.readOnly && !isStandalone(view.ensemble?.servers);
 }
 
 /** The button that opens the reconfiguration dialog. It renders nothing if the user cannot reconfigure. */

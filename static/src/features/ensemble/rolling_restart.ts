@@ -1,7 +1,7 @@
 import { html, nothing, type TemplateResult } from "lit";
 import type { RestartServers } from "../../api/endpoints";
 import { escapeInvisible, renderMessage } from "../../format/names";
-import { formatShortServerId } from "../../format/servers";
+import { formatShortServerId, isStandalone } from "../../format/servers";
 import { formatDuration, formatTimeOfDay } from "../../format/times";
 import type { Problem, RestartedServer, RollingRestart } from "../../live/protocol";
 import type { ViewState } from "../../live/view";
@@ -55,7 +55,7 @@ export function renderRollingRestart(view: ViewState, restart: RollingRestart | 
 /** Renders the start button, unless a restart is running. */
 export function renderRollingRestartButton(view: ViewState, lastRestart: RollingRestart | undefined): unknown {
   const isRunning = lastRestart && lastRestart.ended_at === undefined;
-  if (isRunning || !view.permissions.has(METHOD)) return nothing;
+  if (isRunning || !view.permissions.has(METHOD) || isStandalone(view.ensemble?.servers)) return nothing;
   // Zooscope controls the server processes only in the demo lab.
   const description = view.status?.lab
     ? "Zooscope restarts the servers one at a time, the leader last."

@@ -51,6 +51,7 @@ export class RowContextBuilder {
       this.highlights,
       playbackSecond,
       getLeaderQualifier(view),
+      getLockHolders(view),
       getLabFacts(view),
       this.services.store.frozen,
     ]);
@@ -69,6 +70,7 @@ export class RowContextBuilder {
       // The event summary numbers its steps, and a row shows the numbers of those that mention its znode.
       stepsByPath: getStepsByPath(highlights),
       leaderQualifier: this.view ? getLeaderQualifier(this.view) : "",
+      lockHolders: new Set(this.view ? getLockHolders(this.view) : []),
       lab: this.view && getLabFacts(this.view),
       isExpanded: tree.isExpanded,
       activeLine: tree.markedLine,
@@ -118,4 +120,8 @@ function getStepsByPath({ summaryZnodes }: ViewHighlights): Map<string, number[]
   for (const { path, step } of summaryZnodes)
     if (step !== null) stepsByPath.set(path, [...(stepsByPath.get(path) ?? []), step]);
   return stepsByPath;
+}
+
+function getLockHolders({ groups }: ViewState): string[] {
+  return Object.values(groups?.groups ?? {}).flatMap(({ kind, leader }) => (kind === "lock" && leader ? [leader] : []));
 }

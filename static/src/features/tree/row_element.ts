@@ -39,7 +39,8 @@ interface RowDetails {
   changeSign: ChangeSign;
   /** The numbers of the summary's steps that refer to this znode. */
   steps: readonly number[];
-  leaderQualifier: string;
+  /** What a screen reader calls a row with a crown, such as "leader". */
+  leaderLabel: string;
   /** See `getRemark`. */
   remark?: string;
   /** Set if the row has columns. */
@@ -65,14 +66,14 @@ const PLACEHOLDER_CONTENT: RowContent = {
 
 /** Returns the markup and description of the row for an existing znode. */
 function znodeContent(row: ChildRow, details: RowDetails): RowContent {
-  const { path, depth, isExpanded, changeSign, steps, leaderQualifier, cells } = details;
+  const { path, depth, isExpanded, changeSign, steps, leaderLabel, cells } = details;
   const kind = row.unreadable ? "unreadable" : formatZnodeKind(row.kind, row.sequential);
   const facts = [
     kind,
     row.redacted && "data redacted",
     row.children && pluralize(row.children, "child", "children"),
     row.owner_name && `owned by ${escapeInvisible(row.owner_name)}`,
-    row.is_leader && `${leaderQualifier}leader`,
+    row.is_leader && leaderLabel,
     CHANGE_LABELS[changeSign],
     formatSteps(steps),
   ];
@@ -228,6 +229,8 @@ export interface RowContext {
   stepsByPath: ReadonlyMap<string, readonly number[]>;
   /** See `getLeaderQualifier`. */
   leaderQualifier: string;
+  /** The znodes of the clients that hold a lock. */
+  lockHolders?: ReadonlySet<string>;
   /** What `getRemark` needs to know about the demo lab. Null for any other cluster. */
   lab?: { registries: readonly string[]; leaderNames: readonly string[] } | null;
   isExpanded: (path: string) => boolean;
@@ -275,7 +278,7 @@ export class RowElement {
     const changedAt = getHighlightedChangeTime(line, changeSign);
 
     const steps = context.stepsByPath.get(path ?? "") ?? [];
-    const { leaderQualifier } = context;
+    const leaderLabel = context.leaderQualifier + (context.lockHolders?.has(path ?? "") ? "holder" : "leader");
     const cells = znode && hasPath ? getCells(znode, path, context) : undefined;
     const details = {
       path: path ?? "",
@@ -283,7 +286,7 @@ export class RowElement {
       isExpanded,
       changeSign,
       steps,
-      leaderQualifier,
+      leaderLabel,
       cells,
       remark: getRemark(line, context),
     };
@@ -327,7 +330,7 @@ export class RowElement {
   }
 
   private updateContent(line: TreeLine, details: RowDetails, isChecked: boolean | undefined): void {
-    const { path, isExpanded, changeSign, steps, leaderQualifier, cells } = details;
+    const { path, isExpanded, changeSign, steps, leaderLabel, cells } = details;
     // Updates from the server reuse the objects of unchanged rows, so comparing references is enough.
     const inputs = [
       line.kind,
@@ -336,7 +339,7 @@ export class RowElement {
       isExpanded,
       changeSign,
       steps.join(),
-      leaderQualifier,
+      leaderLabel,
       details.remark,
       isChecked,
       cells?.preview,

@@ -302,7 +302,8 @@ function renderOwnerLine(
   if (!name) return sessionId ? html`<p class="znode-owner">${prefix} ${sessionLink}</p>` : nothing;
 
   const crown = html`<svg class="crown" aria-hidden="true"><use href="#i-crown"></use></svg>`;
-  const leader = znode.is_leader && !isDeleted ? html`${crown}the ${getLeaderQualifier(view)}leader` : nothing;
+  const title = view.groups?.groups[znode.group ?? ""]?.kind === "lock" ? "holder" : "leader";
+  const leader = znode.is_leader && !isDeleted ? html`${crown}the ${getLeaderQualifier(view)}${title}` : nothing;
   const session = sessionId ? html`<span>in ${sessionLink}</span>` : nothing;
   return html`<p class="znode-owner">
     ${prefix} ${renderOwnerName(view, name, isDeleted ? "" : sessionId)}${leader}${session}
@@ -318,18 +319,29 @@ function renderOwnerName(view: ViewState, name: string, sessionId: string): Temp
   return html`<button type="button" class="link" @click=${select}>${escapeInvisible(name)}</button>`;
 }
 
-/** Lists the fields of a znode's Stat with their explanations. */
-function renderStatTab(znode: Znode, isDeleted: boolean): TemplateResult {
+/** Shows a znode's Stat as a table. The explanations are folded, so that the watchers below stay on the screen. */
+function renderStatTab(znode: Znode, isDeleted: boolean): unknown {
   const fields = (znode.stat_fields ?? []).filter(({ field }) => !(isDeleted && CHILD_FIELDS.has(field)));
+  if (!fields.length) return nothing;
   const rows = fields.map(
-    ({ field, value, description }) =>
-      html`<div>
-        <dt>${field}</dt>
-        <dd>${renderEscaped(field.endsWith("zxid") ? formatZxid(value) : (formatTimeField(znode, field) ?? value))}</dd>
-        ${description ? html`<dd class="znode-stat-description">${renderEscaped(description)}</dd>` : nothing}
-      </div>`,
+    ({ field, value }) =>
+      html`<tr>
+        <th scope="row">${field}</th>
+        <td>${renderEscaped(field.endsWith("zxid") ? formatZxid(value) : (formatTimeField(znode, field) ?? value))}</td>
+      </tr>`,
   );
-  return html`<dl class="znode-stat">${rows}</dl>`;
+  const explanations = fields.map(({ field, description }) =>
+    description ? html`<p><code>${field}</code> ${renderEscaped(description)}</p>` : nothing,
+  );
+  return html`<table class="znode-stat" aria-label="Stat">
+      <tbody>
+        ${rows}
+      </tbody>
+    </table>
+    <details class="znode-stat-explanations">
+      <summary>What these values mean</summary>
+      ${explanations}
+    </details>`;
 }
 
 /**

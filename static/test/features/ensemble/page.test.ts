@@ -75,6 +75,14 @@ describe("ServersPage", () => {
     expect(page.text()).toContain("no leader");
   });
 
+  it("offers a rolling restart and a reconfiguration only for an ensemble", async () => {
+    const permissions = new Set(["ensemble.restart", "ensemble.reconfig"]);
+    const standalonePage = await mountPage(withRoles(["standalone"]), { permissions });
+    expect(standalonePage.text()).not.toMatch(/Rolling restart|Reconfigure/);
+    const ensemblePage = await mountPage(threeHealthyServers(), { permissions });
+    expect(ensemblePage.text()).toMatch(/Rolling restart.*Reconfigure/);
+  });
+
   it("omits elections for a standalone server", async () => {
     const sample = withRoles(["standalone"], { quorumExplanation: "This is a single server." });
     // A standalone server has a single leader term, in epoch 0.

@@ -10,7 +10,7 @@ test("the description of a deleted ephemeral znode names its former owner", () =
     isExpanded: false,
     changeSign: "",
     steps: [],
-    leaderQualifier: "",
+    leaderLabel: "leader",
   });
   expect(description).toBe("deleted, was owned by worker-1");
 });
