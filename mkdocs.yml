@@ -63,6 +63,7 @@ nav:
       - operations/clusters.md
       - operations/deployment.md
       - operations/upgrades.md
+      - operations/prereleases.md
       - operations/authentication.md
       - operations/teams.md
       - operations/sso.md
