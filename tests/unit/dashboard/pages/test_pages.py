@@ -468,6 +468,10 @@ async def test_openapi_document_lists_all_paths(anonymous: Browser) -> None:
     schema = (await anonymous.get("/api/openapi.json")).json()
     assert set(schema["paths"]) == {
         "/api/decode",
+        "/api/applications/poll",
+        "/api/sessions",
+        "/api/status",
+        "/api/znodes/poll",
         "/api/decode-batch",
         "/api/decoded",
         "/api/decoders",
