@@ -206,4 +206,4 @@ def _check_leader(path: str, api: Api, sync: bool) -> Finding:
     result = api.get("/applications/poll", path=path, sync=sync)
     if "has_leader" not in result:
         raise UndecidedError(result["reason"])
-    return Finding(result["has_leader"], f"{path} has {'a' if result['has_leader'] else 'no'} leader.")
+    return Finding(result["has_leader"], f"{path} has {'a' if result['has_leader'] else 'no'} leader or holder.")
