@@ -148,6 +148,8 @@ class AuthorizedHub:
         readable = await self._get_readable_paths()
         if readable == EVERYWHERE:
             return result
+        # The grant may have been revoked during the call. A job would take the withheld values for null ones.
+        await self._require_readable(() if command.mutates else required_paths)
         if isinstance(result, PastValues):
             restricted = [path for path in result.restricted if is_covered(readable, path)]
             result = msgspec.structs.replace(result, restricted=restricted)

@@ -19,7 +19,7 @@ Stat. The parsers in this module return Stats and znodes *packed*, that is, as r
 
 import struct
 from collections.abc import Sequence
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from typing import Any, ClassVar, Protocol
 
 import msgspec
@@ -571,7 +571,7 @@ class CheckVersion(msgspec.Struct, frozen=True):
         return None
 
 
-class Multi(msgspec.Struct, frozen=True):
+class Multi(msgspec.Struct, frozen=True, dict=True):
     """Apply creates, writes, deletes and version checks atomically, and return a result code for each.
 
     If every code is 0, all operations were applied. Otherwise none was (see `find_failed_operation`).
@@ -581,6 +581,10 @@ class Multi(msgspec.Struct, frozen=True):
     type: ClassVar[int] = serialization.Transaction.type
 
     def serialize(self) -> bytes:
+        return self._body
+
+    @cached_property  # It is needed twice: to check its size, and to send it.
+    def _body(self) -> bytes:
         return b"".join([_MULTI_HEADER.pack(op.type, False, -1) + op.serialize() for op in self.ops]) + _MULTI_END
 
     def deserialize(self, body: bytes, offset: int) -> list[int]:

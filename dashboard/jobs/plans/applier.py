@@ -7,6 +7,7 @@ docs/operations/data-safety.md describes the race that remains.
 
 import contextlib
 import math
+import time
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Literal, NamedTuple
 
@@ -32,6 +33,9 @@ OPERATION_OVERHEAD_BYTES = 150
 ACL_ENTRY_OVERHEAD_BYTES = 30
 
 MAX_REMEMBERED_CONFLICTS = 100_000
+
+# How long the result of a batch waits for the next one, with which it is stored.
+MAX_UNSAVED_SECONDS = 0.5
 
 _DATA_ACTIONS = ("create", "set", "delete")
 
@@ -137,6 +141,7 @@ class Applier:
         self._skips_conflicts = skips_conflicts
         self._on_progress = on_progress
         self._first_conflict = ""
+        self._flush_due_at = math.inf
         self._reported: set[tuple[bool, int]] = set()
         # One byte for each group number, which is 1 if that group is skipped. A set would take 60 times as much memory.
         self._skipped_groups = bytearray()
@@ -384,6 +389,7 @@ class Applier:
             bounds = {"first_zxid": zxid, "last_zxid": zxid} if atomic else {"last_zxid": zxid}
             confirmed = [replace(changes[index], **bounds) for index in applied_indexes]
             await journal.confirm(confirmed + changes[len(writes) - result.lost :])
+        self._flush_due_at = time.monotonic() + MAX_UNSAVED_SECONDS
         self._on_progress()
         if observer:
             await observer.on_written(_list_data_paths(applied))
@@ -393,8 +399,14 @@ class Applier:
             raise ResultLostError(sum(write.op.action != "check" for write in lost))
         return result
 
+    async def flush_if_idle(self) -> None:
+        """Call this for a znode that needs no write. After a kill, an undo would otherwise lack the last result."""
+        if time.monotonic() > self._flush_due_at:
+            await self.flush()
+
     async def flush(self) -> None:
         """Store the result of the last batch. Call this after the job's last write, even if the job has failed."""
+        self._flush_due_at = math.inf
         if self.journal is not None:
             await self.journal.flush()
         if observer := self._context.write_observer:

@@ -109,6 +109,8 @@ class TransferRun:
             async for (step, decision), following in with_next(approved):
                 has_children = following is not None and is_below(following[0].path, step.path)
                 writes = build_writes(self._target, step, decision)
+                if not writes:
+                    await self._applier.flush_if_idle()
                 if counters is None:
                     await self._writer.add(
                         step.path, writes, has_children=has_children, acl_first=decision.sets_acl_first

@@ -26,9 +26,9 @@ async def iterate_pairs(policy: TransferPolicy, *, is_dry_run: bool = False) -> 
     client, root, _ = policy.plan.target
     targets = client.iterate_items(root)
     first = await anext(targets, None)
-    sources = policy.options.source.items(data=first is not None or not is_dry_run)
-    async for source, target in merge_by_path(sources, _prepend(first, targets)):
-        if source is not None and source.unread_bytes:
+    needs_values = first is not None or not is_dry_run
+    async for source, target in merge_by_path(policy.options.source.items(data=needs_values), _prepend(first, targets)):
+        if not needs_values and source is not None and source.unread_bytes:
             source = replace(source, data=bytes(source.unread_bytes))
         if source is None or root != "/" or not is_system_path(join_path("/", source.path)):
             pair = policy.adjust_pair(source, target)

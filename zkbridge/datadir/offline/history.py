@@ -9,7 +9,6 @@ from before the run are added to the history as *inferred* rows. Later changes a
 transactions describe them.
 """
 
-import functools
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import chain
@@ -42,8 +41,6 @@ _MEMORY_BYTES_PER_WRITE = 1_000  # A generous estimate for one row of the histor
 _FIRST_NUMBERS = {
     kind: order * MIN_RECONCILED_NUMBER for order, kind in enumerate(("deleted", "created", "data", "acl"), 1)
 }
-
-_encode_acl = functools.lru_cache(maxsize=1_000)(encode_masked_acl_json)
 
 Batch = Append | AddCounters
 SnapshotZnode = tuple[Path, Znode, tuple[AclEntry, ...]]
@@ -262,7 +259,9 @@ class HistoryBuilder:
             if znode.aversion not in (-1, self._aversions.get(path, 0)):
                 self._aversions[path] = znode.aversion
                 row = self._build_undated_row(run, "acl", path)
-                run.acl_rows[path] = replace(row, version=znode.aversion, acl=_encode_acl(acl), readable=True)
+                run.acl_rows[path] = replace(
+                    row, version=znode.aversion, acl=encode_masked_acl_json(acl), readable=True
+                )
             if znode.cversion:
                 counters[path] = (znode.czxid, znode.cversion, 0, znode.pzxid)
             if self._is_batch_full:
@@ -304,7 +303,7 @@ class HistoryBuilder:
                 readable=True,
                 data=data if is_unchanged else None,
                 missing="" if is_unchanged else "overwritten",
-                acl="" if znode.aversion > 0 else _encode_acl(acl),
+                acl="" if znode.aversion > 0 else encode_masked_acl_json(acl),
                 znode_kind=kind,
                 ttl_ms=znode.owner & ~TTL_OWNER if kind == "ttl" else 0,
             )

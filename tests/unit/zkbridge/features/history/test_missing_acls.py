@@ -10,7 +10,7 @@ from zkbridge.protocol.editing import MAX_REVISION_PATHS, UNKNOWN_ACL, AclEntry
 from zkbridge.protocol.history import ReadHistory, ReadPastSubtree
 
 ACL = [AclEntry("digest", "bob:c2VjcmV0", "cdrwa")]
-KNOWN, MASKED = encode_acl_json(ACL), encode_masked_acl_json(ACL)
+KNOWN, MASKED = encode_acl_json(ACL), encode_masked_acl_json(tuple(ACL))
 
 
 def list_missing(store: ChangeStore, zxid: int = 0) -> list[RowAcl]:
