@@ -5,12 +5,14 @@ import logging
 import secrets
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import batched
+from typing import NamedTuple
 from uuid import UUID
 
 import msgspec
 from asgiref.sync import sync_to_async
 from django.conf import settings
-from django.db import transaction
+from django.db import connection, transaction
+from django.db.models import Model
 
 from dashboard.core.clusters import get_restrictions
 from dashboard.core.errors import DATABASE_ERRORS
@@ -26,6 +28,28 @@ MAX_STATEMENT_ROWS = 500
 PENDING_ID_PREFIX = "pending:"
 
 logger = logging.getLogger(__name__)
+
+
+class _Entry(NamedTuple):
+    """The columns of a `BaselineEntry`. Without a digest, the entry is removed."""
+
+    id: str
+    cluster: str
+    user: str
+    path: str
+    digest: str | None
+
+
+class _Change(NamedTuple):
+    """The columns of a `BaselineChange`, apart from its job."""
+
+    entry_id: str
+    cluster: str
+    user: str
+    path: str
+    before: str | None
+    after: str | None
+    has_written: bool
 
 
 class StoredBaseline:
@@ -54,14 +78,11 @@ class StoredBaseline:
     def _save_pending(self, entries: Mapping[str, str | None]) -> None:
         cluster, user = self._cluster.name, self._user
         concealed = get_restrictions(self._cluster).concealed
-        for paths in batched(entries, MAX_STATEMENT_ROWS, strict=False):
-            paths_by_id = {_compute_pending_id(cluster, user, path): path for path in paths}
-            BaselineEntry.objects.filter(pk__in=list(paths_by_id)).delete()
-            BaselineEntry.objects.bulk_create(
-                BaselineEntry(id=entry_id, cluster=cluster, user=user, path=path, digest=digest)
-                for entry_id, path in paths_by_id.items()
-                if (digest := entries[path]) is not None and not is_covered(concealed, path)
-            )
+        _set_entries(
+            _Entry(_compute_pending_id(cluster, user, path), cluster, user, path, digest)
+            for path, digest in entries.items()
+            if digest is None or not is_covered(concealed, path)
+        )
 
     async def save(
         self, written: Mapping[str, str | None], unwritten: Mapping[str, str | None], pending: Mapping[str, str | None]
@@ -80,20 +101,11 @@ class StoredBaseline:
             paths_by_id = {_compute_id(cluster, user, path): path for path in paths}
             current = _read_digests(paths_by_id)
             changes = [
-                BaselineChange(
-                    job_id=self._job_id,
-                    entry_id=entry_id,
-                    cluster=cluster,
-                    user=user,
-                    path=path,
-                    before=current.get(entry_id),
-                    after=digests[path],
-                    has_written=path in written,
-                )
+                _Change(entry_id, cluster, user, path, current.get(entry_id), digests[path], path in written)
                 for entry_id, path in paths_by_id.items()
                 if current.get(entry_id) != digests[path]
             ]
-            _apply(changes)
+            _apply(self._job_id, changes)
 
 
 class BaselineUndo:
@@ -143,20 +155,19 @@ class BaselineUndo:
         """An entry that a later upload has replaced stays."""
         current = _read_digests(change.entry_id for change in changes)
         reversals = [
-            BaselineChange(
-                job_id=self._job_id,
-                entry_id=change.entry_id,
-                cluster=change.cluster,
-                user=change.user,
-                path=change.path,
-                before=change.after,
-                after=change.before,
-                has_written=change.has_written,
+            _Change(
+                change.entry_id,
+                change.cluster,
+                change.user,
+                change.path,
+                change.after,
+                change.before,
+                change.has_written,
             )
             for change in changes
             if current.get(change.entry_id) == change.after
         ]
-        _apply(reversals)
+        _apply(self._job_id, reversals)
 
 
 def _compute_id(cluster: str, user: str, path: str) -> str:
@@ -171,14 +182,25 @@ def _read_digests(entry_ids: Iterable[str]) -> dict[str, str]:
     return dict(BaselineEntry.objects.filter(pk__in=list(entry_ids)).values_list("pk", "digest"))
 
 
-def _apply(changes: Sequence[BaselineChange]) -> None:
-    BaselineEntry.objects.filter(pk__in=[change.entry_id for change in changes]).delete()
-    BaselineEntry.objects.bulk_create(
-        BaselineEntry(id=change.entry_id, cluster=change.cluster, user=change.user, path=change.path, digest=digest)
-        for change in changes
-        if (digest := change.after) is not None
-    )
-    BaselineChange.objects.bulk_create(changes)
+def _apply(job_id: UUID | None, changes: Sequence[_Change]) -> None:
+    _set_entries(_Entry(change.entry_id, change.cluster, change.user, change.path, change.after) for change in changes)
+    job = BaselineChange._meta.get_field("job").get_db_prep_save(job_id, connection)  # noqa: SLF001
+    _insert(BaselineChange, ("job_id", *_Change._fields), [(job, *change) for change in changes])
+
+
+def _set_entries(entries: Iterable[_Entry]) -> None:
+    entries = list(entries)
+    with connection.cursor() as cursor:
+        delete = f"DELETE FROM {BaselineEntry._meta.db_table} WHERE id = %s"  # noqa: S608, SLF001
+        cursor.executemany(delete, [(entry.id,) for entry in entries])
+    _insert(BaselineEntry, _Entry._fields, [entry for entry in entries if entry.digest is not None])
+
+
+def _insert(model: type[Model], columns: Sequence[str], rows: Sequence[tuple[object, ...]]) -> None:
+    """An upload stores three rows for each file. With ``bulk_create``, that took longer than the rest of the job."""
+    names, placeholders = ", ".join(map(connection.ops.quote_name, columns)), ", ".join(["%s"] * len(columns))
+    with connection.cursor() as cursor:
+        cursor.executemany(f"INSERT INTO {model._meta.db_table} ({names}) VALUES ({placeholders})", rows)  # noqa: S608, SLF001
 
 
 def erase_concealed() -> None:
