@@ -37,13 +37,17 @@ class UndecidedError(click.ClickException):
     """It is not known whether the condition holds, but a later check may tell."""
 
 
-class Finding(NamedTuple):
+class _AlarmError(Exception):
+    """The time is up. This is no `click.ClickException`, which a check could take for a failure that may pass."""
+
+
+class Outcome(NamedTuple):
     holds: bool
     message: str
 
 
 # Takes the API and whether to sync with the leader first.
-Check = Callable[[Api, bool], Finding]
+Check = Callable[[Api, bool], Outcome]
 
 
 def parse_timeout(text: str) -> int:
@@ -95,15 +99,15 @@ def wait(
     elif leader:
         check = partial(_check_leader, znode.path)
     with _abort_after(None if timeout is None else timeout + LAST_CHECK_SECONDS):
-        finding = _repeat(_Checker(znode.cluster, check), timeout)
+        outcome = _repeat(_Checker(znode.cluster, check), timeout)
     if is_json():
-        write_json({"path": znode.path, "holds": finding.holds, "message": finding.message})
-    elif timeout and not finding.holds:
-        note(f"Timed out. {finding.message}")
-    return 0 if finding.holds else EXIT_PROBLEMS
+        write_json({"path": znode.path, "holds": outcome.holds, "message": outcome.message})
+    elif timeout and not outcome.holds:
+        note(f"Timed out. {outcome.message}")
+    return 0 if outcome.holds else EXIT_PROBLEMS
 
 
-def _repeat(checker: _Checker, timeout_seconds: int | None) -> Finding:
+def _repeat(checker: _Checker, timeout_seconds: int | None) -> Outcome:
     deadline = time.monotonic() + (float("inf") if timeout_seconds is None else timeout_seconds)
     is_decided = True
     is_synced = False
@@ -112,7 +116,7 @@ def _repeat(checker: _Checker, timeout_seconds: int | None) -> Finding:
         try:
             # A server can lag behind the leader. The first sync keeps a state from before this command from counting,
             # and the last one keeps a condition that holds from being reported as a timeout.
-            finding = checker.check(sync=is_last or not is_synced)
+            outcome = checker.check(sync=is_last or not is_synced)
         except UndecidedError as error:
             if is_last:
                 raise click.ClickException(f"Cannot tell whether the condition holds. {error.message}") from None
@@ -121,8 +125,8 @@ def _repeat(checker: _Checker, timeout_seconds: int | None) -> Finding:
             is_decided = False
             is_synced = error.__cause__ is None  # After a failed request, Zooscope may have another session.
         else:
-            if finding.holds or is_last:
-                return finding
+            if outcome.holds or is_last:
+                return outcome
             is_decided = is_synced = True
         time.sleep(max(0, min(POLL_INTERVAL_SECONDS, deadline - time.monotonic())))
 
@@ -137,7 +141,7 @@ class _Checker:
         self._is_local = find_connection(os.environ).is_local
         self._target = self._identify(self._api)
 
-    def check(self, *, sync: bool) -> Finding:
+    def check(self, *, sync: bool) -> Outcome:
         try:
             self._api = self._api or self._reconnect()
             return self._check(self._api, sync)
@@ -168,42 +172,44 @@ def _abort_after(seconds: int | None) -> Iterator[None]:
     """Interrupt a request that hangs. Its own timeout can be much longer than the user's."""
 
     def abort(signal_number: int, frame: FrameType | None) -> None:
-        raise click.ClickException("Cannot tell whether the condition holds. Zooscope did not respond in time.")
+        raise _AlarmError
 
     previous = signal.signal(signal.SIGALRM, abort)
     signal.alarm(seconds or 0)
     try:
         yield
+    except _AlarmError:
+        raise click.ClickException("Cannot tell whether the condition holds. Zooscope did not respond in time.") from None
     finally:
         signal.alarm(0)
         signal.signal(signal.SIGALRM, previous)
 
 
-def _check_existence(path: str, should_exist: bool, api: Api, sync: bool) -> Finding:
+def _check_existence(path: str, should_exist: bool, api: Api, sync: bool) -> Outcome:
     exists = api.get("/znodes/poll", path=path, sync=sync)["exists"]
-    return Finding(exists == should_exist, f"{path} {'exists' if exists else 'does not exist'}.")
+    return Outcome(exists == should_exist, f"{path} {'exists' if exists else 'does not exist'}.")
 
 
-def _check_value(path: str, expected: bytes, api: Api, sync: bool) -> Finding:
+def _check_value(path: str, expected: bytes, api: Api, sync: bool) -> Outcome:
     znode = api.get("/znodes/poll", path=path, sync=sync, data_length=len(expected))
     if not znode["exists"]:
-        return Finding(False, f"{path} does not exist.")
+        return Outcome(False, f"{path} does not exist.")
     holds = "data" in znode and base64.b64decode(znode["data"]) == expected
-    return Finding(holds, f"{path} has {'this' if holds else 'another'} value.")
+    return Outcome(holds, f"{path} has {'this' if holds else 'another'} value.")
 
 
-def _check_children(path: str, min_children: int, api: Api, sync: bool) -> Finding:
+def _check_children(path: str, min_children: int, api: Api, sync: bool) -> Outcome:
     znode = api.get("/znodes/poll", path=path, sync=sync)
     if not znode["exists"]:
-        return Finding(False, f"{path} does not exist.")
+        return Outcome(False, f"{path} does not exist.")
     if "children" not in znode:
         raise click.ClickException(f"The ACL of {path} does not grant Zooscope the 'read' permission.")
     count = znode["children"]
-    return Finding(count >= min_children, f"{path} has {format_count(count, 'child', 'children')}.")
+    return Outcome(count >= min_children, f"{path} has {format_count(count, 'child', 'children')}.")
 
 
-def _check_leader(path: str, api: Api, sync: bool) -> Finding:
+def _check_leader(path: str, api: Api, sync: bool) -> Outcome:
     result = api.get("/applications/poll", path=path, sync=sync)
     if "has_leader" not in result:
         raise UndecidedError(result["reason"])
-    return Finding(result["has_leader"], f"{path} has {'a' if result['has_leader'] else 'no'} leader or holder.")
+    return Outcome(result["has_leader"], f"{path} has {'a' if result['has_leader'] else 'no'} leader or holder.")

@@ -103,6 +103,7 @@ class ApplicationDetector:
         # The paths of the groups that have to be evaluated again.
         self._dirty: set[str] = set()
         self._evaluated_at: dict[str, Ms] = {}
+        self._evaluation_counts: dict[str, int] = {}
         # Maps each empty group to the time at which it became empty. See `_is_empty`.
         self._empty_since: dict[str, Ms] = {}
         self._deferred_since: dict[str, Ms] = {}
@@ -330,6 +331,10 @@ class ApplicationDetector:
         """The paths of the groups whose evaluation was postponed."""
         return self._dirty
 
+    def count_evaluations(self, path: str) -> int:
+        """Return how often the group at ``path`` was evaluated. A busy one is pending again right after each time."""
+        return self._evaluation_counts.get(path, 0)
+
     def is_pending(self, path: str) -> bool:
         """Return whether a znode may belong to a group that is waiting to be evaluated."""
         if not self._dirty:
@@ -540,12 +545,14 @@ class ApplicationDetector:
         self._host_names.track(path, group)
         if group is not None:
             self._groups[path] = group
+            self._evaluation_counts[path] = self.count_evaluations(path) + 1
             # Locks come and go all the time.
             if group.kind not in ("", "lock") and path not in self._tree.unreadable:
                 self.known.remember(path, group.layout, has_members=bool(group.members))
                 self.known.add_readable(path, {parent_of(member.path) for member in group.members} - {path})
         else:
             self._groups.pop(path, None)
+            self._evaluation_counts.pop(path, None)
             self._retained_locks.discard(path)
             if self._tree.get(path) is None:
                 self._evaluated_at.pop(path, None)

@@ -1,8 +1,12 @@
 """Handle ``znode.poll`` and ``application.poll``. Neither answers from a state that may be outdated."""
 
+import asyncio
+import contextlib
+
 from zkbridge.features.applications.detector import ApplicationDetector
 from zkbridge.features.znodes.on_demand.reader import Reader, send
 from zkbridge.features.znodes.subtree_reader import CatchUp
+from zkbridge.model.observations import format_hex
 from zkbridge.model.znode import join, unpack
 from zkbridge.protocol import calls
 from zkbridge.protocol.base import CommandError, Path
@@ -13,6 +17,10 @@ from zkbridge.runtime.dispatcher import Dispatcher
 from zkbridge.zookeeper.error_messages import shorten_path
 from zkbridge.zookeeper.errors import NO_AUTH, NO_NODE
 from zkbridge.zookeeper.requests import ExistsRequest, GetDataRequest
+
+# The detector postpones the evaluation of a large application. A check waits this long for it.
+EVALUATION_TIMEOUT_SECONDS = 3.0
+EVALUATION_POLL_SECONDS = 0.05
 
 
 class PollCommands:
@@ -62,35 +70,55 @@ class PollCommands:
         validate_path(request.path)
         if request.sync:
             await self._catch_up(request.path)
+        is_examined = await self._wait_for_evaluation(request.path)
         self._require_quorum()
         if self._context.session.state == "catching-up":
             return PolledLeader(reason="Zooscope is still catching up with the servers.")
-        return self._find_leader(request.path)
+        return self._find_leader(request.path, is_examined=is_examined)
+
+    async def _wait_for_evaluation(self, path: Path) -> bool:
+        """Return whether the group at ``path`` reflects the changes from before this call."""
+        detector = self._detector
+        count = detector.count_evaluations(path)
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(EVALUATION_TIMEOUT_SECONDS):
+                while path in detector.pending_groups and detector.count_evaluations(path) == count:  # noqa: ASYNC110
+                    await asyncio.sleep(EVALUATION_POLL_SECONDS)
+                return True
+        return False
 
     def _require_quorum(self) -> None:
         self._reader.client.require_connection(reading=True)
         if self._context.session.state == "read-only":
             raise CommandError("read-only", "Zooscope's server has no quorum, so its data may be outdated.")
 
-    def _find_leader(self, path: Path) -> PolledLeader:
+    def _find_leader(self, path: Path, *, is_examined: bool) -> PolledLeader:
         tree, detector = self._context.tree, self._detector
         shown_path = shorten_path(path)
         if tree.is_unreadable_at_or_above(path):
             return PolledLeader(reason=f"Zooscope may not read {shown_path}.")
-        if path not in tree:
-            return PolledLeader(False)
         # A lock, which kazoo's elections use too, is reported as an application only after some seconds.
-        if detector.is_brief_lock(path):
+        if path in tree and detector.is_brief_lock(path):
             contenders = (tree.get(join(path, name)) for name in tree.names(path))
-            if all(znode is not None and znode.kind == "ephemeral" for znode in contenders):
+            if all(contender is not None and contender.kind == "ephemeral" for contender in contenders):
                 return PolledLeader(True)
         group = detector.get(path)
-        if group is not None and group.leader and group.leader in tree:
-            return PolledLeader(True)
+        if group is None and (application := detector.enclosing_application(path)):
+            return PolledLeader(reason=f"{shown_path} is part of an application. Use {shorten_path(application)}.")
+        if (znode := tree.get(path)) is None:
+            return PolledLeader(False)
+        outdated = PolledLeader(reason=f"Zooscope has not examined the latest changes under {shown_path} yet.")
+        if not is_examined:
+            return outdated
+        if group is not None and group.leader:
+            if (leader := tree.get(group.leader)) is None:
+                return outdated
+            owner = format_hex(leader.session) if leader.session else ""
+            return PolledLeader(True) if owner == group.leader_session else outdated
+        if znode.kind == "ephemeral":
+            return PolledLeader(reason=f"{shown_path} is an ephemeral znode, not an application or a lock.")
         if not tree.count_children(path):
             return PolledLeader(False)
-        if path in detector.pending_groups:
-            return PolledLeader(reason=f"Zooscope has not examined the latest changes under {shown_path} yet.")
         if group is None or group.kind not in ("election", "lock"):
             reason = f"Zooscope recognizes no application with a leader at {shown_path}."
             return PolledLeader(reason=f"{reason} 'zooscope status' lists the paths of the applications.")

@@ -1,5 +1,7 @@
 """The loop of ``zooscope wait``, against scripted answers of the API."""
 
+import signal
+
 import click
 import pytest
 
@@ -54,3 +56,17 @@ def test_outage_at_the_timeout_is_an_error(monkeypatch: pytest.MonkeyPatch) -> N
     ScriptedApi(monkeypatch, MISSING, OUTAGE)
     with pytest.raises(click.ClickException, match="Not connected"):
         invoke("wait", "/a", "--timeout", "1")
+
+
+def test_alarm_during_a_reconnection_ends_the_wait(monkeypatch: pytest.MonkeyPatch) -> None:
+    api = ScriptedApi(monkeypatch, OUTAGE, {"exists": True})
+
+    def resolve(self: Api, cluster: str) -> str:
+        if api.syncs:
+            signal.raise_signal(signal.SIGALRM)
+        return cluster
+
+    monkeypatch.setattr(Api, "resolve", resolve)
+    with pytest.raises(click.ClickException):
+        invoke("wait", "/a", "--cluster", "prod", "--timeout", "1")
+    assert len(api.syncs) == 1
