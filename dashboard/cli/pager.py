@@ -177,10 +177,10 @@ class _Pager:
         self._state, self._quit_at = _State.QUIT, time.monotonic()
         if is_interrupted:
             raise KeyboardInterrupt
-        if self._process.returncode > 0:
+        if status := self._process.returncode:
             if sum(len(data) for _, data in self._kept) == self._kept_bytes:
                 self._print_kept()
-            self._warn(f"failed with exit status {self._process.returncode}")
+            self._warn(f"failed with exit status {status}" if status > 0 else f"was killed by signal {-status}")
 
     def _print_kept(self) -> None:
         self._state = _State.DIRECT

@@ -79,6 +79,7 @@ def test_long_output_is_paged_with_only_our_own_colors() -> None:
         (20, {"PAGER": ""}, True),
         (20, {"PAGER": "/no/such/pager"}, True),
         (2000, {"PAGER": "false"}, True),
+        (20, {"PAGER": "kill -KILL $$"}, True),
     ],
 )
 def test_all_output_reaches_the_terminal_without_a_pager(row_count: int, variables: dict, has_colors: bool) -> None:
