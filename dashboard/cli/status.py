@@ -1,6 +1,7 @@
 """``zooscope status``: the health of a cluster and its applications on one screen."""
 
 import itertools
+import sys
 import time
 
 import click
@@ -130,7 +131,9 @@ def _select(applications: list[Json], query: str) -> Json:
 
 def _read_table(api: Api, application: Json, table_id: str | None, terms: str | None) -> Json | None:
     if not application["has_tables"]:
-        if table_id or terms:
+        if not sys.stdout.isatty():  # Scripts do not expect the members in the result.
+            note(f"{application['name']} has no tables. Its members are: {_format_members(application)}.")
+        elif table_id or terms:
             note(f"{application['name']} has no tables.")
         return None
     rows: list[Json] = []
@@ -155,12 +158,16 @@ def _write_application(cluster: Json, application: Json, table: Json | None) -> 
     write(heading, application["message"] + (hold and f" It is {hold}."), APPLICATION_NOTE)
     if table:
         _write_table(table)
-    else:
-        unlisted_count = application["member_count"] - len(application["members"])
-        names = [*application["members"], *([f"and {unlisted_count:,} more"] if unlisted_count else [])]
-        write(f"Members: {', '.join(names) or 'none'}.")
+    elif sys.stdout.isatty():
+        write(f"Members: {_format_members(application)}.")
     if cluster["health"] != "healthy":  # This explains the exit status.
         note("", _style_status(f"The cluster's status is {cluster['health']}. {cluster['summary']}", cluster["health"]))
+
+
+def _format_members(application: Json) -> str:
+    unlisted_count = application["member_count"] - len(application["members"])
+    names = [*application["members"], *([f"and {unlisted_count:,} more"] if unlisted_count else [])]
+    return ", ".join(names) or "none"
 
 
 def _style_status(line: str, status: str) -> str:
@@ -180,7 +187,8 @@ def _write_cluster(cluster: Json, servers: list[Json], applications: list[Json] 
         ["server", "role", *server_columns],
         [[server["id"], format_role(server), *map(server.get, server_columns)] for server in servers],
     )
-    leader = "holder" if all(app.get("hold") for app in applications or []) else "leader"
+    has_only_locks = all(app.get("hold") for app in applications or [])
+    leader = "holder" if has_only_locks and sys.stdout.isatty() else "leader"  # Scripts rely on the heading.
     _write_section(["application", "path", "status", leader, "members"], build_application_rows(applications or []))
     _write_section(
         ["severity", "check", "problem"],
