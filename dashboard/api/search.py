@@ -192,7 +192,8 @@ def _filter(entries: list[SubtreeEntry], query: FindQuery, readable: tuple[str, 
         entries = [entry for entry in entries if pattern.fullmatch(name_of(entry.path).encode())]
     if query.ephemeral:
         # Since ZooKeeper 3.8.4, an unreadable znode's Stat is withheld, and with it the owner.
-        omitted |= {entry.path for entry in entries if entry.unreadable and entry.czxid == "0x0" and not entry.owner}
+        unreadable = (entry for entry in entries if entry.unreadable and not entry.owner)
+        omitted |= {entry.path for entry in unreadable if from_entry(entry, "/").is_stat_unknown}
         entries = [entry for entry in entries if entry.owner]
     if query.needs_data or query.older_than_seconds or query.min_children:
         omitted |= {entry.path for entry in entries if entry.unreadable}

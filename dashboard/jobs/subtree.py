@@ -79,8 +79,13 @@ class ZnodeItem(msgspec.Struct, frozen=True, gc=False):
         znode.
         """
         return self.missing_reason == "was-unreadable" or (
-            self.unreadable and (self.is_stat_withheld or not self.czxid) and not (self.unlisted or self.missing_reason)
+            self.is_stat_unknown and not (self.unlisted or self.missing_reason)
         )
+
+    @property
+    def is_stat_unknown(self) -> bool:
+        """Whether a server withholds the Stat, or the history or the last known state has none."""
+        return self.unreadable and (self.is_stat_withheld or not self.czxid)
 
 
 def from_entry(entry: SubtreeEntry, root: str) -> ZnodeItem:
