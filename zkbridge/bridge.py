@@ -123,7 +123,7 @@ class Features:
         self.missing_paths.attach(services, config.listed_paths)
         self.ensemble.attach(services, records)
         self.tracing.attach(services, config.tracing_proxy)
-        self.sessions.attach(services, records, self.znodes.job_reader)
+        self.sessions.attach(services, records, self.znodes)
         self.health.attach(services, records)
         self.notifications.attach(services, database, records)
         self.charts.attach(services, records)

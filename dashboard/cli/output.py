@@ -274,7 +274,11 @@ def encode_data(data: bytes) -> Json:
 
 def warn_if_stale(stale_since: float | str | None) -> None:
     if stale_since:
-        note(f"The ensemble is unavailable. This is its last known state, from {format_time(float(stale_since))}.")
+        warn_of_outage(f", from {format_time(float(stale_since))}")
+
+
+def warn_of_outage(age: str = "") -> None:
+    note(f"The ensemble is unavailable. This is its last known state{age}.")
 
 
 def warn_if_behind(cluster: Json) -> None:

@@ -2,6 +2,7 @@
 
 import time
 from ipaddress import ip_address
+from itertools import pairwise
 
 import click
 from click.shell_completion import CompletionItem
@@ -17,16 +18,17 @@ from dashboard.cli.output import (
     format_time,
     is_json,
     note,
+    warn_of_outage,
     write,
     write_json,
     write_result,
 )
 from dashboard.cli.reporting import format_examples
 from dashboard.cli.session_lists import format_client, parse_session_id, read_sessions
-from dashboard.cli.watches import list_traced_watches
+from dashboard.cli.watches import UNLISTED_WATCHES_MESSAGE, list_traced_watches
 from zkbridge.common.durations import format_duration
 from zkbridge.model.text import format_count
-from zkbridge.protocol.sessions import MAX_ENDED_SESSIONS_PER_PAGE, is_at_host
+from zkbridge.protocol.sessions import MAX_ENDED_SESSIONS_PER_PAGE
 
 # The preview of an expiry lists this many of the znodes that would be deleted.
 MAX_PREVIEWED_ZNODES = 20
@@ -88,14 +90,19 @@ def list_sessions(host: str | None, znode: Znode | None, ended: bool, since: int
     if znode and listing.get("has_unreadable"):
         raise click.ClickException(f"The list may be incomplete, because Zooscope cannot read all of {znode.path}.")
     # The owners of ephemeral znodes are known from the tree.
-    if not listing["lists_connections"] and (host or not znode):
+    if host or not znode:
+        _require_connections(listing)
+
+
+def _require_connections(listing: Json) -> None:
+    if not listing.get("lists_connections"):
         reason = listing.get("limitations", "Not every server has listed its connections.")
         raise click.ClickException(f"The list may be incomplete. {reason}")
 
 
 def _note_age(listing: Json) -> None:
     if listing.get("is_stale"):
-        note("The ensemble is unavailable. This is its last known state.")
+        warn_of_outage()
     elif listed_at := listing.get("listed_at"):
         note(f"Long lists of connections are read rarely. This one is from {format_time(listed_at)}.")
 
@@ -132,8 +139,8 @@ def _describe_host(host: Json) -> str:
 
 
 def _list_ended(api: Api, host: str | None, since: int | None, until: int | None) -> None:
-    page = api.get("/sessions/ended", limit=MAX_ENDED_SESSIONS_PER_PAGE, **{"from": since, "to": until})
-    found = [ended for ended in page["sessions"][::-1] if not host or is_at_host(ended.get("client", ""), host)]
+    page = api.get("/sessions/ended", host=host, limit=MAX_ENDED_SESSIONS_PER_PAGE, **{"from": since, "to": until})
+    found = page["sessions"][::-1]
     if is_json():
         write_json(found)
     elif found:
@@ -145,6 +152,9 @@ def _list_ended(api: Api, host: str | None, since: int | None, until: int | None
         note("No ended session matches.")
     if page.get("has_more"):
         note("There are older sessions. Use --until to see them.")
+    _require_connections(page)
+    if limitations := page.get("limitations"):
+        note(limitations)
 
 
 def _format_cause(ended: Json) -> str:
@@ -181,6 +191,8 @@ def show(id: str) -> None:
     if result["session"] and not (result["traced"] or is_json()):
         note("", f"To list its data watches, run: zooscope watches --session {id}")
     _note_age(listing)
+    if not result["ended"] and (result["traced"] or {}).get("has_unlisted_watches"):
+        raise click.ClickException(UNLISTED_WATCHES_MESSAGE)
 
 
 def _write_details(id: str, result: Json) -> None:
@@ -260,7 +272,19 @@ class SessionCommands(click.Group):
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         starts_with_option = bool(args) and args[0].startswith("-") and args[0] not in ctx.help_option_names
         is_default = starts_with_option or not (args or ctx.resilient_parsing)
+        if starts_with_option and not ctx.resilient_parsing and (name := self._find_command(args)):
+            raise click.UsageError(f"Options follow the command. Use 'zooscope sessions {name} [OPTIONS]'.", ctx)
         return super().parse_args(ctx, ["list", *args] if is_default else args)
+
+    def _find_command(self, args: list[str]) -> str | None:
+        """Return the first word that names a command, and is not the value of an option."""
+        parameters = (parameter for command in self.commands.values() for parameter in command.params)
+        with_values = {
+            name for each in parameters if isinstance(each, click.Option) and not each.is_flag for name in each.opts
+        }
+        return next(
+            (word for before, word in pairwise(args) if word in self.commands and before not in with_values), None
+        )
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
         if incomplete.startswith("-"):

@@ -7,7 +7,7 @@ import click
 from dashboard.cli import options
 from dashboard.cli.api import Api, Json
 from dashboard.cli.options import Znode
-from dashboard.cli.output import Row, Table, is_json, note, warn_if_stale, write_json
+from dashboard.cli.output import Row, Table, is_json, warn_if_stale, write_json
 from zkbridge.model.text import format_bytes
 
 
@@ -30,9 +30,9 @@ def du(znode: Znode, scan: bool) -> None:
         raise click.ClickException(
             "In on-demand mode, counting makes a server scan its whole tree several times. To allow that, add --scan."
         )
-    if "stale_since" in status and not options.allows_stale():
-        raise click.ClickException("The ensemble is unavailable. To use the last known state, add --allow-stale.")
-    usage = api.get("/usage", path=znode.path, scan=scan, only_sizes=True)
+    usage = api.get(
+        "/usage", path=znode.path, scan=scan, only_sizes=True, sync=True, allow_stale=options.allows_stale()
+    )
     subtrees = [usage["root"], *(subtree for subtree in usage["subtrees"] if subtree.get("exists", True))]
     subtrees.sort(key=lambda subtree: (-subtree.get("bytes", 0), -subtree.get("znodes", 0)))
     if is_json():
@@ -40,8 +40,6 @@ def du(znode: Znode, scan: bool) -> None:
     else:
         Table("PATH", "SIZE", "ZNODES", "CHILDREN").write(map(_format_subtree, subtrees))
     warn_if_stale(status.get("stale_since"))
-    if status["state"] == "catching-up":
-        note("Zooscope is still catching up with the servers, so the latest znode changes are missing.")
     if "scan" in usage and not usage["scan"]["is_complete"]:
         raise click.ClickException(
             "Large subtrees may be missing, because the scan reached a limit or an unreadable znode. Try a deeper path."

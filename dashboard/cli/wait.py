@@ -179,7 +179,9 @@ def _abort_after(seconds: int | None) -> Iterator[None]:
     try:
         yield
     except _AlarmError:
-        raise click.ClickException("Cannot tell whether the condition holds. Zooscope did not respond in time.") from None
+        raise click.ClickException(
+            "Cannot tell whether the condition holds. Zooscope did not respond in time."
+        ) from None
     finally:
         signal.alarm(0)
         signal.signal(signal.SIGALRM, previous)

@@ -1,5 +1,6 @@
 """``zooscope watches``: who watches a znode, from the servers' lists and from the tracing proxy."""
 
+from collections.abc import Iterator
 from typing import NamedTuple
 
 import click
@@ -11,9 +12,14 @@ from dashboard.cli.output import Table, format_time, is_json, note, write_json
 from dashboard.cli.session_lists import format_client, parse_session_id, read_sessions
 from zkbridge.protocol.sessions import MAX_LISTED_WATCHERS, MAX_SELECTED_SESSIONS
 
+UNLISTED_WATCHES_MESSAGE = (
+    "Watches may be missing. For a traced client, Zooscope lists only 100 watched znodes and the last 20 watches that "
+    "were not renewed, and none in on-demand mode."
+)
+
 
 class Watch(NamedTuple):
-    """``kind`` is 'data' or 'children'. ``fired_at`` is set if the watch has fired, and was not set again."""
+    """``kind`` is a `WatchKind`. ``fired_at`` is set if the watch has fired, and was not set again."""
 
     path: str
     session: str
@@ -25,10 +31,10 @@ class Watch(NamedTuple):
 
 
 def list_traced_watches(client: Json) -> list[Watch]:
-    """Return the watches of an entry of ``/api/tracing``. Persistent watches count as child watches."""
-    session, child_watches = client["session"], client.get("child_watches", ())
+    """Return the watches of an entry of ``/api/tracing``."""
+    session, kinds = client["session"], client.get("watch_kinds", {})
     return [
-        *(Watch(path, session, "children" if path in child_watches else "data") for path in client["watches"]),
+        *(Watch(path, session, kind) for path in client["watches"] for kind in kinds.get(path, ["data"])),
         *(
             Watch(fired["path"], session, "children" if fired.get("is_child_watch") else "data", fired["at"])
             for fired in client.get("unrenewed_watches", ())
@@ -51,28 +57,46 @@ def watches(znode: Znode | None, session: str | None) -> None:
     # Each of the two lists can be truncated where the other is not.
     pairs = {(watched, id) for watched, entry in listing["paths"].items() for id in entry["sessions"]}
     pairs |= {(watched, id) for id, entry in listing["sessions"].items() for watched in entry["paths"]}
-    found = {(watched, id, "data"): Watch(watched, id, "data") for watched, id in pairs}
     tracing = api.get("/tracing")
-    traced = {id: client for id, client in tracing["clients"].items() if not client.get("ended")}
-    for watch in (watch for client in traced.values() for watch in list_traced_watches(client)):
-        if path in (None, watch.path) and session in (None, watch.session):
-            found[watch.path, watch.session, watch.kind] = watch  # The servers' lists can be some seconds older.
-    _write_watches(api, [found[key] for key in sorted(found)], traced)
+    traced = {
+        id: client for id, client in tracing["clients"].items() if session in (None, id) and not client.get("ended")
+    }
+    found = [watch for client in traced.values() for watch in list_traced_watches(client) if path in (None, watch.path)]
+    # The servers list persistent watches as data watches too, and their lists can be some seconds older.
+    known_pairs = {(watch.path, watch.session) for watch in found if watch.kind != "children"}
+    found += [Watch(watched, id, "data") for watched, id in pairs - known_pairs]
+    _write_watches(api, sorted(found, key=lambda watch: watch[:3]), traced)
+    gaps = [*_explain_gaps(listing, len(pairs)), *_explain_traced_gaps(tracing, traced, session)]
+    if not (found or gaps or is_json()):
+        note("No watch is listed.")
+    if any("problem" not in server for server in listing["servers"]):
+        note(f"The servers' lists are from {format_time(listing['at'])}.")
     note(*listing["notes"])
     if traced:
         note("For traced clients, the list also has child watches and fired watches.")
-    if omitted_count := tracing.get("omitted_count"):
-        note(f"The child watches and the fired watches of {omitted_count:,} traced clients are not shown.")
+    if gaps:
+        raise click.ClickException(" ".join(gaps))
+
+
+def _explain_gaps(listing: Json, listed_count: int) -> Iterator[str]:
     if problems := [server for server in listing["servers"] if "problem" in server]:
-        servers = ", ".join(server["server"] for server in problems)
-        reasons = " ".join(dict.fromkeys(server["problem"] for server in problems))
-        raise click.ClickException(f"The list lacks the watches on these servers: {servers}. {reasons}")
+        yield f"The list lacks the watches on these servers: {', '.join(server['server'] for server in problems)}."
+        yield from dict.fromkeys(server["problem"] for server in problems)
     if not listing["servers"]:
-        raise click.ClickException("The watches are unknown, because Zooscope has not reached any server.")
-    if len(pairs) < listing["watches"]:
-        raise click.ClickException(
-            f"The list has only {len(pairs):,} of {listing['watches']:,} watches. Select a path or a session."
-        )
+        yield "The watches are unknown, because Zooscope has not reached any server."
+    if listing.get("is_incomplete"):  # The notes give the reason.
+        yield "Zooscope cannot tell whether the list is complete."
+    if listed_count < listing["watches"]:
+        yield f"The list has only {listed_count:,} of {listing['watches']:,} watches. Select a path or a session."
+
+
+def _explain_traced_gaps(tracing: Json, traced: dict[str, Json], session: str | None) -> Iterator[str]:
+    if any(client.get("has_unlisted_watches") for client in traced.values()):
+        yield UNLISTED_WATCHES_MESSAGE
+    # Connected clients have priority, so none of them is omitted if a disconnected one is listed.
+    has_all_connected = any(client.get("disconnected_at") for client in tracing["clients"].values())
+    if (omitted_count := tracing.get("omitted_count")) and not has_all_connected and session not in tracing["clients"]:
+        yield f"The child watches and the fired watches of {omitted_count:,} traced clients are not shown."
 
 
 def _write_watches(api: Api, found: list[Watch], traced: dict[str, Json]) -> None:
@@ -83,9 +107,7 @@ def _write_watches(api: Api, found: list[Watch], traced: dict[str, Json]) -> Non
         rows.append((watch, session.get("name"), format_client(session, traced.get(watch.session))))
     if is_json():
         write_json([watch._asdict() | {"name": name, "client": client} for watch, name, client in rows])
-    elif not rows:
-        note("No watch is listed.")
-    else:
+    elif rows:
         Table("PATH", "SESSION", "NAME", "CLIENT", "KIND", "STATE").write(
             (watch.path, watch.session, name, client, watch.kind, watch.describe_state())
             for watch, name, client in rows

@@ -63,6 +63,7 @@ class ClientTrace(msgspec.Struct, omit_defaults=True):
     # When each watch fired that the client has not set again, oldest first.
     fired_data_watches: dict[Path, Ms] = {}
     fired_child_watches: dict[Path, Ms] = {}
+    has_dropped_fired_watches: bool = False  # Whether there were too many to keep, or a path was too long.
     queues: dict[Path, QueueActivity] = {}  # Maps each parent path to the client's activity under it.
     steps: list[ClientStep] = []  # The most recent requests, watch events and connection changes, oldest first.
 

@@ -67,7 +67,15 @@ class Visibility:
         The path is shown only if the mirror knows that its parent can be listed. An ancestor that is missing from the
         tree may be unreadable, because servers send no event when an unreadable znode is created.
         """
-        return self.access(path).shows_name and (path == "/" or self._tree.get(parent_of(path)) is not None)
+        return not self.configured.hides(path) and self.can_list_parent(path)
+
+    def can_list_parent(self, path: Path) -> bool:
+        """Return whether the mirror knows that the parent can be listed. A hidden parent counts as missing."""
+        if path == "/":
+            return True
+        parent = parent_of(path)
+        is_known = self._tree.get(parent) is not None and not self.configured.hides(parent)
+        return is_known and self.unlistable_ancestor(path) is None
 
     def unlistable_ancestor(self, path: Path) -> Path | None:
         """Return the nearest unreadable ancestor that keeps ``path`` from being listed, or None."""

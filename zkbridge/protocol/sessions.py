@@ -181,6 +181,8 @@ class ReadEndedSessions(Request, frozen=True):
     """The page size."""
     session: OptionalHex = ""
     """If set, list only this session."""
+    host: Annotated[str, Meta(max_length=200)] = ""
+    """Only the sessions of clients at this IP address."""
 
 
 class EndedSessions(Message, frozen=True):
@@ -188,6 +190,10 @@ class EndedSessions(Message, frozen=True):
 
     sessions: list[EndedSession]
     has_more: bool = False
+    lists_connections: bool = False
+    """Whether every server lists its connections. If not, sessions and their clients' addresses may be missing."""
+    limitations: str = ""
+    """A message that says what the servers do not report, and which setting would make them report it."""
 
 
 class SessionChurn(Message, frozen=True):
@@ -440,3 +446,5 @@ class Watches(Message, frozen=True):
     watches: int
     notes: list[str] = []
     """Messages that explain the limitations of this listing."""
+    is_incomplete: bool = False
+    """Whether watches may be left out because their znodes' names may not be shown. ``notes`` has the reason."""

@@ -7,6 +7,9 @@ from zkbridge.protocol.base import Hex, Message, Ms, Path
 ElectionVerdict = Literal["right", "wrong", "unknown"]
 """The result of checking a client's election logic. It is ``unknown`` if too few requests were observed."""
 
+WatchKind = Literal["data", "children", "persistent", "recursive"]
+"""A watch from ``exists`` is a data watch. The last two kinds come from ``addWatch``, and stay set after an event."""
+
 
 class ClientStep(Message, frozen=True):
     """A request that a client sent, or an event that it received."""
@@ -69,6 +72,10 @@ class TracedClient(Message, frozen=True):
     """The client's latest requests and events, oldest first."""
     unrenewed_watches: list[FiredWatch] = []
     """The last 20 watches that were not renewed, oldest first, apart from those on deleted znodes."""
+    watch_kinds: dict[Path, list[WatchKind]] = {}
+    """The kinds of the watches on each znode in ``watches``. A znode that has only a data watch is omitted."""
+    has_unlisted_watches: bool = False
+    """Whether ``watches`` or ``unrenewed_watches`` is cut short. In on-demand mode, both are empty."""
 
 
 class Tracing(Message, frozen=True):

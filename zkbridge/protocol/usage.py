@@ -4,7 +4,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from zkbridge.protocol.base import ErrorInfo, Hex, Message, Ms, Path, Request, SessionId, UnixMs, ZnodePath
+from zkbridge.protocol.base import AllowStale, ErrorInfo, Hex, Message, Ms, Path, Request, SessionId, UnixMs, ZnodePath
 from zkbridge.protocol.history import MAX_CHANGES_PER_PAGE
 
 MAX_USAGE_HOURS = 10_000
@@ -21,6 +21,9 @@ class ReadUsage(Request, frozen=True):
     """The subtree to measure."""
     only_sizes: bool = False
     """Leave out the changes, which is faster, and also list the 20 largest children of `path`."""
+    sync: bool = False
+    """Include every write that was acknowledged so far, and use no cached result. This fails during an outage."""
+    allow_stale: AllowStale = False
 
 
 class Writer(Message, frozen=True):

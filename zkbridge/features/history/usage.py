@@ -5,7 +5,7 @@ Sizes are computed from the current tree, and write statistics from the history.
 
 import asyncio
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from heapq import nlargest
 from itertools import repeat
 
@@ -57,6 +57,7 @@ class UsageCommands:
     Args:
         find_live_sessions: Takes a set of session IDs and returns the sessions among them that are still open.
         chroot: The chroot of the connection, or '' if there is none.
+        catch_up: Takes a path and ``allow_stale``, and waits until the tree is current there.
     """
 
     def __init__(
@@ -67,7 +68,9 @@ class UsageCommands:
         clock: Callable[[], Ms],
         find_live_sessions: Callable[[set[int]], dict[int, Session]],
         chroot: Path,
+        catch_up: Callable[[Path, bool], Awaitable[None]],
     ) -> None:
+        self._catch_up = catch_up
         self._history = history
         self._tree = tree
         self._hidden = hidden
@@ -88,11 +91,15 @@ class UsageCommands:
         if "/" not in self._tree:
             raise CommandError("not-live", "The usage is unknown, because the tree is not loaded.")
         validate_path(request.path)
+        if request.sync:
+            await self._catch_up(request.path, request.allow_stale)
         if request.path != "/" and self._tree.is_unreadable_at_or_above(request.path):
             raise CommandError("acl-denied", f"Zooscope may not read {shorten_path(request.path)}.")
         if request.path not in self._tree:
             raise CommandError("no-znode", f"{shorten_path(request.path)} does not exist.")
         async with self._lock:  # Concurrent requests share one computation.
+            if request.sync:
+                return await self._compute(request)
             access_version = (self._tree.generation, frozenset(self._tree.unreadable))
             if access_version != self._access_version:  # Cached results may name znodes that are now unreadable.
                 self._access_version = access_version

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from zkbridge.features.events.log import EventLog
 from zkbridge.protocol.base import Hex, Ms
 from zkbridge.protocol.events import ENSEMBLE_KINDS, MAX_EVENTS_PER_PAGE, ZOOSCOPE_KINDS, Event, ReadEvents
-from zkbridge.protocol.sessions import EndedSession, EndedSessions, ReadEndedSessions
+from zkbridge.protocol.sessions import EndedSession, EndedSessions, ReadEndedSessions, is_at_host
 from zkbridge.protocol.topics import MAX_PATH_BYTES
 from zkbridge.runtime.signals import Signal
 from zkbridge.storage.records import Record
@@ -72,6 +72,7 @@ class EndedSessionLog:
             ended
             for ended in self._list_all()
             if query.session in ("", ended.id)
+            and (not query.host or is_at_host(ended.client, query.host))
             and (query.since is None or ended.at >= query.since)
             and (query.until is None or (ended.earliest or ended.at) <= query.until)
         ]

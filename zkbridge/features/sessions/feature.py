@@ -3,6 +3,8 @@
 from collections.abc import Sequence
 from functools import partial
 
+from msgspec.structs import replace
+
 from zkbridge.features.applications.feature import ApplicationsFeature, GroupChanges
 from zkbridge.features.applications.names import find_changed_members
 from zkbridge.features.ensemble.feature import EnsembleFeature
@@ -13,7 +15,7 @@ from zkbridge.features.sessions.registry import SessionRegistry
 from zkbridge.features.sessions.removals import RemovalTracker
 from zkbridge.features.sessions.topics import SessionTopics
 from zkbridge.features.sessions.watches_query import WatchCommands
-from zkbridge.features.znodes.on_demand.reader import Reader
+from zkbridge.features.znodes.feature import ZnodesFeature
 from zkbridge.model.observations import Probe, SessionStatus, parse_hex
 from zkbridge.model.transactions import Transaction, TransactionGap
 from zkbridge.model.znode import parent_of
@@ -21,8 +23,9 @@ from zkbridge.protocol import calls
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.ensemble import Ensemble
 from zkbridge.protocol.events import Event
-from zkbridge.protocol.sessions import EndedSession, EndedSessions, ReadEndedSessions
+from zkbridge.protocol.sessions import EndedSession, EndedSessions, ListSessions, ReadEndedSessions, SessionList
 from zkbridge.protocol.znodes import Change
+from zkbridge.runtime.command_helpers import validate_path
 from zkbridge.runtime.context import Context
 from zkbridge.runtime.services import Services
 from zkbridge.runtime.signals import Phase, Signal
@@ -87,9 +90,9 @@ class SessionsFeature:
                 depends_on=[self.topics.changed],
             )
 
-    def attach(self, services: Services, records: RecordStore, reader: Reader) -> None:
+    def attach(self, services: Services, records: RecordStore, znodes: ZnodesFeature) -> None:
         self.persist(records)
-        services.dispatcher.register(calls.SESSIONS_LIST, self.topics.list_sessions)
+        services.dispatcher.register(calls.SESSIONS_LIST, partial(self._list_live, services, znodes))
         services.dispatcher.register(calls.SESSIONS_ENDED, self._read_ended)
         connection = services.connection
         expiry_commands = SessionExpiryCommands(
@@ -107,7 +110,9 @@ class SessionsFeature:
         expiry_commands.register(services.dispatcher)
         watch_commands = WatchCommands(connection.client, connection.watch_reader, self.topics, connection.visibility)
         watch_commands.register(services.dispatcher)
-        services.dispatcher.register_on_demand(calls.WATCHES_READ, partial(watch_commands.read_on_demand, reader))
+        services.dispatcher.register_on_demand(
+            calls.WATCHES_READ, partial(watch_commands.read_on_demand, znodes.job_reader)
+        )
 
     def persist(self, records: RecordStore) -> None:
         ended = self.ended
@@ -122,8 +127,18 @@ class SessionsFeature:
             )
         )
 
+    async def _list_live(self, services: Services, znodes: ZnodesFeature, request: ListSessions) -> SessionList:
+        if request.path:
+            validate_path(request.path)
+        if request.path and not request.after and not self._context.session.on_demand:
+            await znodes.catch_up(request.path, request.allow_stale)
+            self.topics.tick(services.clock())  # A new owner would otherwise be unknown until the next tick.
+        return self.topics.list_sessions(request)
+
     async def _read_ended(self, query: ReadEndedSessions) -> EndedSessions:
-        return self.ended.read(query)
+        registry = self.registry
+        lists_connections = registry.lists_connections and registry.has_responded
+        return replace(self.ended.read(query), lists_connections=lists_connections, limitations=registry.missing)
 
     def _note_lock(self, session: int, user: str, now_ms: Ms) -> None:
         """List the expiry among a lock's events. `_on_groups` skips locks, because they change too often."""

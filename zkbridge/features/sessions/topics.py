@@ -18,7 +18,7 @@ from zkbridge.features.applications.names import ClientNames
 from zkbridge.features.sessions import expiry_impact
 from zkbridge.features.sessions.churn import ChurnTracker
 from zkbridge.features.sessions.registry import SessionRegistry, TrackedSession
-from zkbridge.mirror.tree import TreeReader
+from zkbridge.mirror.tree import Tree
 from zkbridge.model import own_sessions
 from zkbridge.model.observations import (
     OWN_SESSION_NAME,
@@ -48,7 +48,6 @@ from zkbridge.protocol.sessions import (
 )
 from zkbridge.protocol.status import explain_needs_mirror
 from zkbridge.protocol.topics import InvalidTopicError, Topic
-from zkbridge.runtime.command_helpers import validate_path
 from zkbridge.runtime.signals import Signal
 
 # How many ephemeral znodes and roles the session list shows for each session.
@@ -158,7 +157,7 @@ class SessionTopics:
 
     def __init__(
         self,
-        tree: TreeReader,
+        tree: Tree,
         registry: SessionRegistry,
         names: ClientNames,
         detector: ApplicationDetector,
@@ -290,11 +289,9 @@ class SessionTopics:
             hosts_counted_at=None if registry.lists_connections else self._hosts_counted_at,
         )
 
-    async def list_sessions(self, request: ListSessions) -> SessionList:
+    def list_sessions(self, request: ListSessions) -> SessionList:
         """Handle ``sessions.list``. Unlike the topic's offset, its cursor skips no session if others end meanwhile."""
         status, registry = self._own_status, self._registry
-        if request.path:
-            validate_path(request.path)
         if request.path and status.on_demand:
             error = explain_needs_mirror("Finding sessions by path")
             raise CommandError(error.code, error.message, error.hint)
@@ -303,6 +300,7 @@ class SessionTopics:
             raise CommandError("not-live", "The sessions are unknown, because Zooscope has no current state.")
         rows = sorted(self._select_rows(request), key=lambda row: row.tracked.session)
         sessions = [self._build_session(row, format_hex(row.tracked.session)) for row in rows[: request.limit]]
+        unread = (*self._tree.unreadable, *self._tree.reloading) if request.path else ()
         return SessionList(
             sessions=sessions,
             next=sessions[-1].id if len(rows) > len(sessions) else "",
@@ -311,8 +309,7 @@ class SessionTopics:
             lists_connections=registry.lists_connections and registry.has_responded,
             is_on_demand=status.on_demand is not None,
             is_stale=is_stale,
-            has_unreadable=bool(request.path)
-            and any(covers(request.path, path) or covers(path, request.path) for path in self._tree.unreadable),
+            has_unreadable=any(covers(request.path, path) or covers(path, request.path) for path in unread),
             limitations=registry.missing,
             listed_at=registry.old_list_at,
             churn=self.churn.value,

@@ -3,6 +3,8 @@
 import asyncio
 from collections.abc import Callable
 
+from msgspec.structs import replace
+
 from zkbridge.features.sessions.commands import parse_session_id
 from zkbridge.features.sessions.topics import SessionTopics, WatchCounts
 from zkbridge.features.znodes.on_demand.reader import Reader
@@ -35,8 +37,14 @@ RECURSIVE_WATCH_NOTE = (
 
 MAX_CHECKED_PARENTS = 10_000
 INCOMPLETE_NOTE = f"In on-demand mode, only the watches under {MAX_CHECKED_PARENTS:,} parents are listed and counted."
+UNKNOWN_PARENT_NOTE = "Watches are not listed on a znode whose parent is missing, or is unreadable to Zooscope."
 
 IsShown = Callable[[Path], bool]
+
+
+def _validate(request: ReadWatches) -> None:
+    if request.path:
+        validate_path(request.path)
 
 
 class WatchCommands:
@@ -52,47 +60,65 @@ class WatchCommands:
         dispatcher.register(calls.WATCHES_READ, self.read)
 
     async def read(self, request: ReadWatches) -> Watches:
-        return await self._read(request, self._visibility.shows_observed, [RECURSIVE_WATCH_NOTE.format("/")])
+        _validate(request)
+        return await self._read(request, self._visibility.can_list_parent, [RECURSIVE_WATCH_NOTE.format("/")])
 
     async def read_on_demand(self, reader: Reader, request: ReadWatches) -> Watches:
         """Without the mirror, read the ancestors of the watched znodes to find out which names may be shown."""
-        listing = await self._reader.get_listing()
-        paths = {self._hosts.to_relative(path) for server in listing.servers for path in server.watchers or ()}
+        _validate(request)
+        wanted = {request.path} if request.path else self._list_paths(await self._reader.get_listing())
         hides = self._visibility.configured.hides
-        wanted = (path for path in paths if path and not hides(path) and request.path in ("", path))
-        parents = sorted(with_ancestors(map(parent_of, wanted)), key=len)
+        parents = sorted((path for path in with_ancestors(map(parent_of, wanted)) if not hides(path)), key=len)
         checked = parents[:MAX_CHECKED_PARENTS]
         listable: set[Path] = set()
         for path, result in zip(checked, await reader.client.bulk.read_without_data(checked), strict=True):
             if isinstance(result, bytes) and (path == "/" or parent_of(path) in listable):
                 listable.add(path)
         notes = [INCOMPLETE_NOTE] if len(checked) < len(parents) else []
-        return await self._read(request, lambda path: parent_of(path) in listable and not hides(path), notes)
+        return await self._read(request, lambda path: parent_of(path) in listable, notes)
 
-    async def _read(self, request: ReadWatches, is_shown: IsShown, notes: list[str]) -> Watches:
-        if request.path:
-            validate_path(request.path)
+    def _list_paths(self, listing: WatchListing) -> set[Path]:
+        """Return the watched paths, apart from those that are hidden or outside the chroot."""
+        paths = {self._hosts.to_relative(path) for server in listing.servers for path in server.watchers or ()}
+        return {path for path in paths if path and not self._visibility.configured.hides(path)}
+
+    async def _read(self, request: ReadWatches, can_list_parent: IsShown, notes: list[str]) -> Watches:
+        def is_shown(path: Path) -> bool:
+            return can_list_parent(path) and not self._visibility.configured.hides(path)
+
         session_filter = parse_session_id(request.session) if request.session else 0
         listing = await self._reader.get_listing()
-        by_path = await self._merge_servers(listing, request.path, session_filter, is_shown)
-        return await self._build_result(listing, by_path, is_shown, notes, request)
+        by_path, is_incomplete = await self._merge_servers(listing, request.path, session_filter, can_list_parent)
+        if request.path:
+            # This must not depend on the watches, or it would confirm a guessed name. A hidden path counts as missing.
+            is_incomplete = not can_list_parent(request.path)
+        if is_incomplete:
+            notes = [*notes, UNKNOWN_PARENT_NOTE]
+        result = await self._build_result(listing, by_path, is_shown, notes, request)
+        return replace(result, is_incomplete=is_incomplete)
 
     async def _merge_servers(
-        self, listing: WatchListing, path_filter: Path, session_filter: int, is_shown: IsShown
-    ) -> dict[Path, set[int]]:
-        """Return the sessions that watch each path, across all servers. An empty filter matches everything."""
+        self, listing: WatchListing, path_filter: Path, session_filter: int, can_list_parent: IsShown
+    ) -> tuple[dict[Path, set[int]], bool]:
+        """Return the sessions that watch each path on any server, and whether a watch was left out for its parent.
+
+        An empty filter matches everything. Watches on hidden paths leave no trace in the result.
+        """
         sessions_by_path: dict[Path, set[int]] = {}
+        is_incomplete = False
         for server in listing.servers:
             for index, (absolute_path, sessions) in enumerate((server.watchers or {}).items()):
                 if index % YIELD_EVERY_PATHS == 0:
                     await asyncio.sleep(0)
                 path = self._hosts.to_relative(absolute_path)
-                if path is None or not is_shown(path) or (path_filter and path != path_filter):
+                if path is None or path_filter not in ("", path) or self._visibility.configured.hides(path):
                     continue
                 watchers = {session_filter}.intersection(sessions) if session_filter else sessions
-                if watchers:
+                if watchers and can_list_parent(path):
                     sessions_by_path.setdefault(path, set()).update(watchers)
-        return sessions_by_path
+                elif watchers:
+                    is_incomplete = True
+        return sessions_by_path, is_incomplete
 
     async def _build_result(
         self,

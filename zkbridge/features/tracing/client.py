@@ -206,6 +206,9 @@ class SessionTracker:
             fired[path] = now
             if len(fired) > MAX_FIRED_WATCHES:
                 del fired[next(iter(fired))]
+                state.has_dropped_fired_watches = True
+        elif was_set:
+            state.has_dropped_fired_watches = True
 
     def _on_sequential_create(self, parent: Path, now: Ms) -> None:
         """Start tracking an election when the client tries to create a sequential znode under ``parent``."""

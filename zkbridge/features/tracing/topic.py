@@ -22,7 +22,7 @@ from zkbridge.model.visibility import Visibility, ancestors
 from zkbridge.model.znode import join, name_of, parent_of
 from zkbridge.protocol.base import Ms, Path
 from zkbridge.protocol.status import explain_needs_mirror
-from zkbridge.protocol.tracing import FiredWatch, TracedClient, Tracing
+from zkbridge.protocol.tracing import FiredWatch, TracedClient, Tracing, WatchKind
 from zkbridge.protocol.znodes import Change, get_sequence_number
 
 MAX_SHOWN_CLIENTS = 200
@@ -190,12 +190,21 @@ class TracingTopic:
 
     def _render_client(self, client: ClientTrace, result: _ClientResult) -> TracedClient:
         session = format_hex(client.session) if client.session else ""
+        is_withheld = self.is_on_demand and any(
+            (*_group_watches(client).values(), client.fired_data_watches, client.fired_child_watches)
+        )
         client = self._redact(client)
+        by_kind = _group_watches(client)
+        watched = sorted(set[Path]().union(*by_kind.values()))
+        shown = watched[:MAX_SHOWN_PATHS]
+        kinds = {path: [kind for kind, paths in by_kind.items() if path in paths] for path in shown}
+        unrenewed = self._list_unrenewed(client)
+        is_cut = len(watched) > MAX_SHOWN_PATHS or len(unrenewed) > MAX_SHOWN_FIRED_WATCHES
         child_watches = client.child_watches | client.persistent_watches | client.recursive_watches
         return TracedClient(
             session=session,
             znodes=[] if self.is_on_demand else sorted(self._own_paths(client))[:MAX_SHOWN_PATHS],
-            watches=sorted(client.data_watches | client.exists_watches | child_watches)[:MAX_SHOWN_PATHS],
+            watches=shown,
             verdict=result.assessment.verdict,
             message=result.assessment.message,
             child_watches=sorted(child_watches)[:MAX_SHOWN_PATHS],
@@ -211,7 +220,9 @@ class TracingTopic:
             verdict_at=result.last_activity_at,
             is_outdated=result.is_outdated or bool(client.disconnected_at),
             steps=client.steps,
-            unrenewed_watches=self._list_unrenewed(client),
+            unrenewed_watches=unrenewed[-MAX_SHOWN_FIRED_WATCHES:],
+            watch_kinds={path: kinds[path] for path in shown if kinds[path] != ["data"]},
+            has_unlisted_watches=is_cut or is_withheld or client.has_dropped_fired_watches,
         )
 
     def _list_unrenewed(self, client: ClientTrace) -> list[FiredWatch]:
@@ -224,7 +235,7 @@ class TracingTopic:
             and path not in client.persistent_watches
             and client.recursive_watches.isdisjoint((path, *ancestors(path)))
         ]
-        return sorted(watches, key=lambda watch: watch.at)[-MAX_SHOWN_FIRED_WATCHES:]
+        return sorted(watches, key=lambda watch: watch.at)
 
     def _redact(self, client: ClientTrace) -> ClientTrace:
         """Return a copy of the trace without the paths that Zooscope's credentials cannot list.
@@ -425,6 +436,15 @@ class TracingTopic:
             and verdict.name_prefix(candidate.path) == verdict.name_prefix(path)
             and other_znode.data == own_znode.data
         )
+
+
+def _group_watches(client: ClientTrace) -> dict[WatchKind, set[Path]]:
+    return {
+        "data": client.data_watches | client.exists_watches,
+        "children": client.child_watches,
+        "persistent": client.persistent_watches,
+        "recursive": client.recursive_watches,
+    }
 
 
 def _host(client: ClientTrace) -> str:

@@ -125,6 +125,11 @@ class ZnodesFeature:
             ],
         )
 
+    async def catch_up(self, path: str, allow_stale: bool) -> None:
+        """Wait until the mirror is current at ``path``, unless the last known state applies. Raise `CommandError`."""
+        if self.last_known.get_stale_since(allow_stale) is None:
+            await self._subtrees.catch_up(path)
+
     def attach(self, services: Services, read_recorded: ReadRecorded) -> None:
         connection = services.connection
         client = connection.client
@@ -145,7 +150,7 @@ class ZnodesFeature:
         OnDemandSubtrees(self.job_reader, hidden, connection.mirror.policy.on_job_step).register(dispatcher)
 
         self.published = PublishedTopics(self._context, services, last_known, viewer_reader, search)
-        subtrees = SubtreeReadCommands(
+        subtrees = self._subtrees = SubtreeReadCommands(
             client, tree, connection.mirror.catch_up, hidden, last_known, connection.mirror.reread
         )
         subtrees.register(dispatcher)

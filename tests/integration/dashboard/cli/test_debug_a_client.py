@@ -51,8 +51,10 @@ class OrderService:
             return  # The lock is not released.
         lock.release()
 
-    def check_health(self) -> None:
-        self._connect().exists("/")  # The session is not closed.
+    def check_health(self) -> str:
+        client = self._connect()  # The session is not closed.
+        client.exists("/")
+        return hex(client.client_id[0])
 
 
 @pytest.fixture(scope="module")
@@ -87,13 +89,14 @@ def test_each_bug_of_a_service_is_found_from_a_terminal(zooscope: Zooscope, zk: 
     cli = zooscope.cli
     zk.create(CONFIG, b"1", makepath=True)
     with ExitStack() as cleanup:
-        session_count = len(zooscope.admin.get("/api/sessions")["sessions"])
         service = OrderService(zooscope.admin.get("/api/tracing")["address"], cleanup)
         service.ship("")
+        assert [session["id"] for session in zooscope.admin.get("/api/sessions", path=LOCK)["sessions"]] == [
+            service.session
+        ]
         zk.set(CONFIG, b"2")
         assert service.has_reloaded.wait(TIMEOUT_SECONDS)
-        for _ in range(LEAKED_SESSION_COUNT):
-            service.check_health()
+        leaked_sessions = {service.check_health() for _ in range(LEAKED_SESSION_COUNT)}
         cli.text(f"wait {LOCK} --leader --timeout 0")
 
         wait_for("the holder is listed", lambda: f"holds {LOCK}" in cli.text(f"sessions --path {LOCK}"))
@@ -107,10 +110,7 @@ def test_each_bug_of_a_service_is_found_from_a_terminal(zooscope: Zooscope, zk: 
         assert watch["fired_at"] is not None
         assert CONFIG in cli.text(f"sessions show {service.client.client_id[0]}")
 
-        wait_for(
-            "the leaked sessions are listed",
-            lambda: len(cli.paths("sessions --host 127.0.0.1")) > session_count + LEAKED_SESSION_COUNT,
-        )
+        wait_for("the leaks are listed", lambda: leaked_sessions <= set(cli.paths("sessions --host 127.0.0.1")))
         assert cli.json("sessions --host 192.0.2.1") == []
         first, second = zooscope.admin.get("/api/sessions", limit="2")["sessions"]
         assert zooscope.admin.get("/api/sessions", after=first["id"])["sessions"][0]["id"] == second["id"]
@@ -120,7 +120,7 @@ def test_each_bug_of_a_service_is_found_from_a_terminal(zooscope: Zooscope, zk: 
         assert zk.get_children(LOCK)
         assert cli.json(f"sessions expire {service.session} --yes -m stuck")["ephemeral_count"] == 1
         cli.text(f"wait {LOCK} --leader --timeout 0", 1)
-        wait_for("the session has ended", lambda: service.session in cli.paths("sessions --ended"))
+        wait_for("the session has ended", lambda: service.session in cli.paths("sessions --ended --host 127.0.0.1"))
 
 
 def test_wait_tells_a_false_condition_from_an_unknown_one(zooscope: Zooscope, zk: KazooClient) -> None:

@@ -4,6 +4,7 @@ from click.testing import CliRunner
 from dashboard.cli.api import Api, Json
 from dashboard.cli.main import zooscope
 from dashboard.cli.status import build_application_rows
+from tests.support.cli import invoke
 
 
 def make_application(kind: str, path: str, state: str = "detected") -> Json:
@@ -50,3 +51,22 @@ def test_command_warns_while_the_bridge_is_catching_up(
     monkeypatch.setattr("dashboard.cli.status._list_applications", lambda api: [])
     result = CliRunner().invoke(zooscope, [*arguments, "--cluster", "prod"], catch_exceptions=False)
     assert (result.exit_code, "catching up" in result.stderr) == (0, connection == "catching-up")
+
+
+def test_pipe_gets_the_same_lines_for_a_lock_as_for_any_application(monkeypatch: pytest.MonkeyPatch) -> None:
+    lock = make_application("Lock", "/lock") | {
+        "name": "Lock",
+        "message": "",
+        "members": ["worker-7"],
+        "hold": {"a": 1},
+    }
+    cluster = {"name": "prod", "title": "", "health": "healthy", "summary": "", "problems": [], "connection": "live"}
+    responses = {"/overview": {"cluster": cluster, "servers": []}, "/clusters": {"clusters": []}}
+    monkeypatch.setenv("ZOOSCOPE_URL", "http://localhost:1")
+    monkeypatch.setenv("ZOOSCOPE_TOKEN", "token")
+    monkeypatch.setattr(Api, "get", lambda api, path, /, **query: responses[path])
+    monkeypatch.setattr("dashboard.cli.status._list_applications", lambda api: [lock])
+    monkeypatch.setattr("dashboard.cli.status._format_hold", lambda application: "")
+    assert "LEADER" in invoke("status").stdout
+    result = invoke("status", "/lock")
+    assert ("worker-7" in result.stdout, "worker-7" in result.stderr) == (False, True)

@@ -6,7 +6,7 @@ from zkbridge.features.history.messages import ReadWriteStats, SessionWrites, Su
 from zkbridge.features.history.usage import MAX_CACHE_ENTRIES, ZNODE_OVERHEAD_BYTES, UsageCommands
 from zkbridge.mirror.tree import FreshTree, Tree
 from zkbridge.model.hidden import PathFilter
-from zkbridge.model.znode import Znode, pack
+from zkbridge.model.znode import Znode, join, pack
 from zkbridge.protocol.base import CommandError
 from zkbridge.protocol.sessions import Session
 from zkbridge.protocol.usage import ReadUsage, SubtreeUsage
@@ -36,10 +36,21 @@ def make_tree() -> Tree:
 
 
 def make_commands(recorder: FakeRecorder, hidden: PathFilter | None = None, tree: Tree | None = None) -> UsageCommands:
+    async def catch_up(path: str, allow_stale: bool) -> None:
+        tree.apply({join(path, str(len(tree))): Znode(1), path: Znode(1)})
+
     live_sessions = {7: Session("0x7", "gaia", client="10.0.0.7:1")}
     tree = make_tree() if tree is None else tree
     hidden = PathFilter() if hidden is None else hidden
-    return UsageCommands(recorder, tree, hidden, lambda: 5_000_000.0, lambda sessions: live_sessions, "/chroot")  # type: ignore[arg-type]
+    return UsageCommands(
+        recorder, tree, hidden, lambda: 5_000_000.0, lambda sessions: live_sessions, "/chroot", catch_up
+    )  # type: ignore[arg-type]
+
+
+async def test_request_that_syncs_sees_the_latest_writes() -> None:
+    commands = make_commands(FakeRecorder())
+    request = ReadUsage(path="/new", only_sizes=True, sync=True)
+    assert [(await commands.read(request)).root.znodes for _ in range(2)] == [2, 3]
 
 
 async def test_usage_is_unknown_without_a_tree() -> None:

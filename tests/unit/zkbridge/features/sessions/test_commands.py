@@ -335,6 +335,17 @@ async def test_watches_on_hidden_paths_or_outside_the_chroot_are_omitted() -> No
     assert list(result.sessions) == [format_hex(B)]
     assert result.servers[0].watches == 1
     assert "secret" not in str(result)
+    assert not result.is_incomplete
+
+
+async def test_list_is_incomplete_under_a_missing_parent_and_a_hidden_path_looks_missing() -> None:
+    watchers = {"/open": [B], "/secret/x": [B]}
+    commands = watch_commands(watchers, hidden=PathFilter(["/secret"]))
+    watchers["/app/ready"] = [A]
+    expected = {"": True, "/open": False, "/app/ready": True, "/app/other": True}
+    expected |= {"/secret": False, "/none": False, "/secret/x": True, "/none/x": True}
+    assert {path: (await commands.read(ReadWatches(path))).is_incomplete for path in expected} == expected
+    assert not (await commands.read(ReadWatches(session=format_hex(B)))).is_incomplete
 
 
 async def test_large_watch_list_is_truncated_and_does_not_block_the_event_loop() -> None:

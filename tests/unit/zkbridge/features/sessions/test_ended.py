@@ -79,3 +79,11 @@ async def test_short_lived_sessions_evict_neither_members_nor_expired_sessions(t
     assert len(ended) == MAX_SESSIONS_PER_CATEGORY + 2
     assert {"0x2", "0x3"} <= ended.keys()
     cluster.stop()
+
+
+def test_host_is_selected_before_the_page_is_cut() -> None:
+    log = SimulatedCluster().features.sessions.ended
+    log.add(EndedSession("0x1", 1_000, client="10.0.0.1:5"))
+    log.add(EndedSession("0x2", 2_000, client="10.0.0.2:5"))
+    page = log.read(ReadEndedSessions(limit=1, host="10.0.0.1"))
+    assert ([ended.id for ended in page.sessions], page.has_more) == (["0x1"], False)

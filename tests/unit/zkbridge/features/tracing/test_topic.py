@@ -709,3 +709,18 @@ def test_watch_that_fired_is_listed_until_it_is_renewed_or_its_znode_is_deleted(
     ensemble.cluster.delete(path)
     ensemble.publish()
     assert not client.traced.unrenewed_watches
+
+
+def test_watches_have_their_kinds_and_a_cut_list_says_so(ensemble: FakeEnsemble) -> None:
+    ensemble.cluster.put("/app")
+    client = Client(ensemble)
+    state = client.session.state
+    state.data_watches.add("/app")
+    state.child_watches.add("/app")
+    state.persistent_watches.add("/")
+    ensemble.publish()
+    assert client.traced.watch_kinds == {"/": ["persistent"], "/app": ["data", "children"]}
+    assert not client.traced.has_unlisted_watches
+    state.exists_watches.update(f"/app/{number}" for number in range(100))
+    ensemble.publish()
+    assert (len(client.traced.watches), client.traced.has_unlisted_watches) == (100, True)
