@@ -69,6 +69,8 @@ def list_sessions(host: str | None, znode: Znode | None, ended: bool, since: int
         raise click.UsageError("--path cannot be used with --ended. Use 'zooscope history /PATH --recursive'.")
     if not ended and (since or until):
         raise click.UsageError("--since and --until apply only to --ended.")
+    if since and until and since > until:
+        raise click.UsageError("--since must be earlier than --until.")
     api = Api(znode.cluster if znode else options.get_flags().cluster)
     if ended:
         _list_ended(api, host, since, until)
@@ -89,6 +91,7 @@ def list_sessions(host: str | None, znode: Znode | None, ended: bool, since: int
     _note_age(listing)
     if znode and listing.get("has_unreadable"):
         raise click.ClickException(f"The list may be incomplete, because Zooscope cannot read all of {znode.path}.")
+    _note_unreadable(listing)
     # The owners of ephemeral znodes are known from the tree.
     if host or not znode:
         _require_connections(listing)
@@ -98,6 +101,11 @@ def _require_connections(listing: Json) -> None:
     if not listing.get("lists_connections"):
         reason = listing.get("limitations", "Not every server has listed its connections.")
         raise click.ClickException(f"The list may be incomplete. {reason}")
+
+
+def _note_unreadable(listing: Json) -> None:
+    if listing.get("has_unreadable") and listing["sessions"]:
+        note("A session may own further ephemeral znodes, because Zooscope cannot read the whole tree.")
 
 
 def _note_age(listing: Json) -> None:
@@ -191,6 +199,7 @@ def show(id: str) -> None:
     if result["session"] and not (result["traced"] or is_json()):
         note("", f"To list its data watches, run: zooscope watches --session {id}")
     _note_age(listing)
+    _note_unreadable(listing)
     if not result["ended"] and (result["traced"] or {}).get("has_unlisted_watches"):
         raise click.ClickException(UNLISTED_WATCHES_MESSAGE)
 

@@ -68,7 +68,9 @@ def watches(znode: Znode | None, session: str | None) -> None:
     _write_watches(api, sorted(found, key=lambda watch: watch[:3]), traced)
     gaps = [*_explain_gaps(listing, len(pairs)), *_explain_traced_gaps(tracing, traced, session)]
     if not (found or gaps or is_json()):
-        note("No watch is listed.")
+        if session and not (traced or _look_up_sessions(api, {session})):
+            raise click.ClickException(f"Zooscope knows no live session {session}.")
+        note(f"No watch is listed on {path} itself. Without PATH, all are listed." if path else "No watch is listed.")
     if any("problem" not in server for server in listing["servers"]):
         note(f"The servers' lists are from {format_time(listing['at'])}.")
     note(*listing["notes"])

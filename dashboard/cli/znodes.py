@@ -172,7 +172,8 @@ def _write_table(znodes: list[Json]) -> None:
     "-r",
     "--recursive",
     is_flag=True,
-    help="Also print the values of the descendants. In a pipe, each line starts with its znode's path and a tab.",
+    help="Also print the values of the descendants. In a pipe, each line starts with its znode's path and a tab, and "
+    "binary data is escaped. To search compressed values, add --format text.",
 )
 @click.option(
     "--as",

@@ -293,7 +293,7 @@ class SessionList(Message, frozen=True):
     is_stale: bool = False
     """Whether this is the last known state, because the ensemble is unavailable."""
     has_unreadable: bool = False
-    """Whether owners may be missing, because Zooscope may not read a znode at, above or under `path`."""
+    """Whether ephemeral znodes and their owners may be missing, because `path` or the tree has unreadable parts."""
     limitations: str = ""
     """A message that says what the servers do not report, and which setting would make them report it."""
     listed_at: Ms | None = None

@@ -323,7 +323,7 @@ async def restore(request: ApiRequest, body: RestoreRequest) -> JobResponse:
         await _check_permissions(request.auth, "subtree.acl", to)
     if job is not None:
         before = load_report(job).undo_before
-        found = FoundRestorePoint(RestorePoint(before, job.started_at.timestamp() * 1000))
+        found = FoundRestorePoint(RestorePoint(before, job.started_at.timestamp() * 1000, first_zxid=before))
     elif body.dry_run:
         found = await _find_restore_point(request, body)
         before = found.restore_point.before if found.restore_point else ""

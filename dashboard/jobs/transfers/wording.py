@@ -47,7 +47,7 @@ PLAN_VERBS = {
 UNDECIDED_STATUSES = ("conflict", "no-acl", "wider-acl", "exposed")
 
 EXPOSURE_ADVICE = (
-    "You can instead leave those znodes out, except in a move. You can also give the destination a stricter ACL first, "
+    "To avoid that, leave those znodes out, except in a move. You can also give the destination a stricter ACL first, "
     "unless the source's ACL is unknown or the data is for admins only."
 )
 

@@ -175,7 +175,7 @@ def list_rows(zooscope: Zooscope, hosts: str, leaf: str, early_ms: int, late_ms:
         Row("rm -r", remove, CREATION, prepare=make_copy("/moved")),
         Row("restore", cli("restore /moved --yes"), CREATION, prepare=lambda: (make_copy("/moved")(), remove())),
         Row("create", cli("create /single --yes")),
-        Row("set", cli(f"set {leaf} new --yes")),
+        Row("set", cli(f"set {leaf} {{}} --yes")),
         Row("jobs list", cli("jobs list")),
         Row("doctor", partial(zooscope.cli.run, f"doctor --zookeeper {hosts}"), READS),
     ]

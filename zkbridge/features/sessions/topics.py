@@ -300,7 +300,8 @@ class SessionTopics:
             raise CommandError("not-live", "The sessions are unknown, because Zooscope has no current state.")
         rows = sorted(self._select_rows(request), key=lambda row: row.tracked.session)
         sessions = [self._build_session(row, format_hex(row.tracked.session)) for row in rows[: request.limit]]
-        unread = (*self._tree.unreadable, *self._tree.reloading) if request.path else ()
+        root = request.path or "/"
+        unread = (*self._tree.unreadable, *self._tree.reloading)
         return SessionList(
             sessions=sessions,
             next=sessions[-1].id if len(rows) > len(sessions) else "",
@@ -309,7 +310,7 @@ class SessionTopics:
             lists_connections=registry.lists_connections and registry.has_responded,
             is_on_demand=status.on_demand is not None,
             is_stale=is_stale,
-            has_unreadable=any(covers(request.path, path) or covers(path, request.path) for path in unread),
+            has_unreadable=any(covers(root, path) or covers(path, root) for path in unread),
             limitations=registry.missing,
             listed_at=registry.old_list_at,
             churn=self.churn.value,

@@ -28,7 +28,7 @@ _SESSION_ID_CHARACTERS = 20
 _SESSION_ENTRY_CHARACTERS = 80
 
 CHILD_WATCHES_NOTE = (
-    "Only data watches (exists and getData) are listed. ZooKeeper does not list child watches (getChildren)."
+    "ZooKeeper lists only data watches (exists and getData), and no child watches (getChildren)."
 )
 RECURSIVE_WATCH_NOTE = (
     "A persistent recursive watch is listed at the znode where it was set, but also covers all descendants. Zooscope "

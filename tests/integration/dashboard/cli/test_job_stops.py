@@ -98,6 +98,7 @@ def test_restore_asks_before_it_reopens_a_znode_whose_parent_was_tightened(
         # Zooscope has seen this open ACL after the change of the parent's.
         cli.text("rm -r /app/b --yes")
         wait_for("the deletion is recorded", lambda: "deleted" in cli.text("history /app/b"))
+        assert "--outdated-acls" not in cli.text(f"jobs undo {cli.json('jobs list --changes')[-1]['id']} --dry-run")
         cli.text("restore /app/b --yes")
 
         transaction = zk.transaction()

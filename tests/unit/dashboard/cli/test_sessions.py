@@ -71,3 +71,10 @@ def test_ended_sessions_name_a_missing_setting(answers: dict[str, Json]) -> None
 def test_option_before_a_command_is_refused(answers: dict[str, Json]) -> None:
     with pytest.raises(click.UsageError, match="sessions expire"):
         invoke("sessions", "--cluster", "show", "expire", "0x1", "--yes")
+
+
+def test_sessions_say_that_ephemeral_znodes_may_be_unreadable(answers: dict[str, Json]) -> None:
+    answers["/sessions"] |= {"sessions": [{"id": "0x1"}], "has_unreadable": True, "lists_connections": True}
+    answers["/sessions/0x1"] = {}
+    assert "cannot read" in invoke("sessions", "show", "0x1").stderr
+    assert "cannot read" in invoke("sessions", "list", "--format", "json").stderr
