@@ -13,6 +13,15 @@ REGRESSION_LIMITS: dict[str, float] = {
     "zooscope status": 0.65,  # 0.50
     "zooscope get /zookeeper/config": 0.7,  # 0.53
     "zooscope ls /": 0.7,  # 0.56
+    # These take as long as `zooscope status`, most of it to start Python.
+    "zooscope sessions": 0.75,  # 0.59
+    "zooscope watches /app/config": 0.7,  # 0.53
+    "zooscope du /app": 0.7,  # 0.55
+    "zooscope wait /app/config --timeout 0": 0.7,  # 0.55
+    "zooscope get -r /app": 0.75,  # 0.56
+    "zooscope find /app --ephemeral": 0.75,  # 0.59
+    "rm of 30,000 znodes": 1.15,  # 0.87
+    "rm of 30,000 znodes after the start": 1.7,  # 1.28
     "demo to a live page": 4.6,  # 3.84
     "serve to a live page": 1.9,  # 1.51
     # A slow machine needs three times as much. The style recalculations are the strict gate.
