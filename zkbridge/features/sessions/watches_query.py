@@ -27,9 +27,7 @@ YIELD_EVERY_PATHS = 100  # Yield this often, so that a long listing does not blo
 _SESSION_ID_CHARACTERS = 20
 _SESSION_ENTRY_CHARACTERS = 80
 
-CHILD_WATCHES_NOTE = (
-    "ZooKeeper lists only data watches (exists and getData), and no child watches (getChildren)."
-)
+CHILD_WATCHES_NOTE = "ZooKeeper lists only data watches (exists and getData), and no child watches (getChildren)."
 RECURSIVE_WATCH_NOTE = (
     "A persistent recursive watch is listed at the znode where it was set, but also covers all descendants. Zooscope "
     "has one such watch, on {}."
