@@ -5,7 +5,7 @@ import logging
 import secrets
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import batched
-from typing import NamedTuple
+from typing import Any, NamedTuple
 from uuid import UUID
 
 import msgspec
@@ -196,7 +196,7 @@ def _set_entries(entries: Iterable[_Entry]) -> None:
     _insert(BaselineEntry, _Entry._fields, [entry for entry in entries if entry.digest is not None])
 
 
-def _insert(model: type[Model], columns: Sequence[str], rows: Sequence[tuple[object, ...]]) -> None:
+def _insert(model: type[Model], columns: Sequence[str], rows: Sequence[tuple[Any, ...]]) -> None:
     """An upload stores three rows for each file. With ``bulk_create``, that took longer than the rest of the job."""
     names, placeholders = ", ".join(map(connection.ops.quote_name, columns)), ", ".join(["%s"] * len(columns))
     with connection.cursor() as cursor:
