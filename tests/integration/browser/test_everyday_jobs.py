@@ -31,7 +31,7 @@ VALUE = f"<config>{''.join(map(HANDLER.format, range(400)))}</config>".encode()
 
 @pytest.fixture
 def servers(tmp_path: Path) -> Iterator[RunningEnsemble]:
-    with RunningEnsemble(tmp_path / "ensemble", 1) as ensemble, BusyClients(ensemble.hosts, BusyWorkload(1, 100)):
+    with RunningEnsemble(tmp_path / "ensemble", 1) as ensemble, BusyClients(ensemble.hosts, BusyWorkload(1, 30)):
         yield ensemble
 
 

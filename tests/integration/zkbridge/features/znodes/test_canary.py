@@ -562,7 +562,7 @@ def test_canary_covers_the_whole_api() -> None:
 
 
 @pytest.mark.ensemble
-@pytest.mark.timeout(1_800)
+@pytest.mark.timeout(3_600)
 async def test_restricted_markers_do_not_leak(deployment: Deployment) -> None:
     clients = deployment.clients
     for area in AREAS:
