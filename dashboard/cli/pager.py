@@ -24,7 +24,7 @@ from dashboard.cli.reporting import escape
 PAGER_DEFAULTS = {"LESS": "FRX", "LV": "-c"}
 
 # Output is kept up to this size, to print it if the pager fails. A pipe buffers less, so a pager that takes more works.
-MAX_KEPT_BYTES = 2_000_000
+MAX_RETAINED_BYTES = 2_000_000
 
 # After the user has quit the pager, a command gets this long to finish with its own warnings and exit status.
 FINISH_SECONDS = 1.0
@@ -82,8 +82,8 @@ class _Pager:
         self._state = _State.WAITING
         self._early_messages = bytearray()
         self._late_messages = bytearray()
-        self._kept: list[tuple[TextIO, bytes]] = []
-        self._kept_bytes = 0
+        self._retained: list[tuple[TextIO, bytes]] = []
+        self._retained_bytes = 0
         self._process: subprocess.Popen[bytes] | None = None
         self._quit_at = 0.0
 
@@ -112,22 +112,22 @@ class _Pager:
         """Wait until the user has quit the pager, and print what it has not shown."""
         try:
             if self._state is _State.HOLDING:
-                self._print_kept()
+                self._print_retained()
             elif self._state is _State.PAGING:
                 self._wait()
         finally:
             _print(self._stderr, _drop_progress(self._late_messages))
 
     def _keep(self, file: TextIO, data: bytes) -> None:
-        self._kept.append((file, data))
-        self._kept_bytes += len(data)
+        self._retained.append((file, data))
+        self._retained_bytes += len(data)
 
     def _hold(self, file: TextIO, data: bytes) -> None:
         self._state = _State.HOLDING
         self._keep(file, data)
         if not data.endswith(b"\n"):
             return
-        text = _drop_progress(b"".join([self._early_messages, *(part for _, part in self._kept)]))
+        text = _drop_progress(b"".join([self._early_messages, *(part for _, part in self._retained)]))
         if self._fills_screen(text):
             self._start(text)
 
@@ -144,7 +144,7 @@ class _Pager:
         try:
             self._process = subprocess.Popen(arguments, 0, stdin=subprocess.PIPE, env=PAGER_DEFAULTS | os.environ)
         except OSError as error:
-            self._print_kept()
+            self._print_retained()
             if "PAGER" in os.environ:  # A container may lack less.
                 self._warn(f"cannot be run: {error.strerror}")
             return
@@ -160,8 +160,8 @@ class _Pager:
                 rest = rest[self._process.stdin.write(rest) :]
         except BrokenPipeError:
             self._wait()
-        if self._kept_bytes > MAX_KEPT_BYTES:
-            self._kept.clear()
+        if self._retained_bytes > MAX_RETAINED_BYTES:
+            self._retained.clear()
 
     def _wait(self) -> None:
         """A pager such as less survives Ctrl-C. If we exited first, the shell would compete with it for keys."""
@@ -178,13 +178,13 @@ class _Pager:
         if is_interrupted:
             raise KeyboardInterrupt
         if status := self._process.returncode:
-            if sum(len(data) for _, data in self._kept) == self._kept_bytes:
-                self._print_kept()
+            if sum(len(data) for _, data in self._retained) == self._retained_bytes:
+                self._print_retained()
             self._warn(f"failed with exit status {status}" if status > 0 else f"was killed by signal {-status}")
 
-    def _print_kept(self) -> None:
+    def _print_retained(self) -> None:
         self._state = _State.DIRECT
-        for file, data in self._kept:
+        for file, data in self._retained:
             _print(file, data)
 
     def _warn(self, problem: str) -> None:
