@@ -163,6 +163,10 @@ async def _run_work(job: Job, work: JobWork, context: JobContext, slot: Ticket) 
     def describe_progress(ending: str = ".") -> TimedText:
         return join_texts([work.format_progress(), ending], "")
 
+    def describe_writes() -> list[TimedText]:
+        """How far a dry run or a diff has read would only distract from its error."""
+        return [] if context.approved is None else [describe_progress()]
+
     try:
         context.message = "" if slot.admitted.done() else "Queued"
         async with slot:
@@ -173,8 +177,7 @@ async def _run_work(job: Job, work: JobWork, context: JobContext, slot: Ticket) 
     except JobCanceledError:
         return _build_cancellation(describe_progress(" before the job was canceled."))
     except (JobFailedError, CallError) as error:
-        has_progress = context.done > 0 or context.approved is not None
-        return Outcome("failed", [describe_progress()] if has_progress else [], error.info)
+        return Outcome("failed", describe_writes(), error.info)
     except ResultLostError as error:
         sentences = [describe_progress(), f"The outcome for {error.size:,} more is unknown."]
         sentences += await _describe_current_state(work)
@@ -183,11 +186,11 @@ async def _run_work(job: Job, work: JobWork, context: JobContext, slot: Ticket) 
     except DATABASE_ERRORS as error:  # A job reads its plan and checks its user's access between batches.
         logger.warning("Job %s (%s) has lost the database: %s", job.pk, job.kind, error)
         hint = f"The job stopped. Wait for the database. {format_interruption_hint(job.kind, job.parameters)}"
-        return Outcome("failed", [describe_progress()], replace(explain_exception(error), hint=hint))
+        return Outcome("failed", describe_writes(), replace(explain_exception(error), hint=hint))
     except Exception:
         logger.exception("Job %s (%s) failed unexpectedly", job.pk, job.kind)
         info = ErrorInfo("unknown", "The job failed with an internal error.", "See the web process log for details.")
-        return Outcome("unknown", [describe_progress()], info)
+        return Outcome("unknown", describe_writes(), info)
 
 
 def _build_cancellation(*sentences: TimedText) -> Outcome:

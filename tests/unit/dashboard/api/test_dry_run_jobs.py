@@ -236,3 +236,10 @@ async def test_plan_of_an_earlier_release_keeps_its_notes(operator: SignedInUser
     assert "sentences" not in await wait_for_job(operator, str(stored.pk))
     job = await run_job(operator, "/api/jobs/copy", body | {"dry_run_id": str(stored.pk)})
     assert (job["message"], job["report"]["warnings"]) == ("Copied 3 of 3 znodes to /b. First. Second.", ["Careful."])
+
+
+async def test_failed_dry_run_has_only_its_problem(operator: SignedInUser, hub: FakeTree) -> None:
+    started = await upload(operator, "path=/a&dry_run=true&delete_extra=true", make_zip({".gitignore": b""}))
+    job = await wait_for_job(operator, started.json()["job"]["id"])
+    assert job["done"] > 0
+    assert (job["state"], job["message"], job["problem"]["code"]) == ("failed", "", "bad-request")
