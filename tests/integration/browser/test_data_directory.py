@@ -28,7 +28,7 @@ def test_history_shows_deleting_session_and_last_value_of_znode(chromium: Browse
         expect(banner).to_contain_text("1 problem")
         expect(page.tab.get_by_role("list", name="Problems")).to_contain_text("missing")
         expect(page.find("main")).to_contain_text("/app/election")
-        expect(page.find("#app")).not_to_contain_text(re.compile("LIVE|[Qq]uorum|Ensemble|Servers|Leadership"))
+        expect(page.find("#app")).not_to_contain_text(re.compile("LIVE|[Qq]uorum|Ensemble|Servers|History, last"))
 
         page.tab.get_by_role("link", name="Sessions").first.click()
         expect(page.tab.locator(".sessions-table thead th")).to_have_text(["Session", "Ephemerals", "Roles"])

@@ -30,6 +30,13 @@ export function canHaveLeader({ kind, leader }: Group): boolean {
   return Boolean(leader) || kind === "election" || kind === "lock";
 }
 
+export type LeaderNoun = "leader" | "holder";
+
+/** The protocol calls the holder of a lock its leader, but the UI does not. */
+export function getLeaderNoun({ kind }: Group): LeaderNoun {
+  return kind === "lock" ? "holder" : "leader";
+}
+
 export function needsAttention(group: Group): boolean {
   return group.state === "warning" || group.state === "critical";
 }

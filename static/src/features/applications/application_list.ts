@@ -87,7 +87,7 @@ export class ApplicationList extends AppComponent {
     const leaderBarHours = getLeaderBarHours(view.groups?.leader_history ?? {}, view.now);
     if (!groups.length || isOnDemand(view)) return this.renderEmptyState();
     const hasLeaders = this.rows.some((row) => row.type === "application" && canHaveLeader(row.group));
-    const leaderBarTitle = html`<span class="leader-bar-title">Leadership, last ${leaderBarHours} h</span>`;
+    const leaderBarTitle = html`<span class="leader-bar-title">History, last ${leaderBarHours} h</span>`;
     return html`<section
       class="applications ${this.rows.length > MAX_TALL_ROWS ? "is-compact" : ""}"
       aria-label="Applications"

@@ -15,7 +15,14 @@ import { AppComponent } from "../../ui/app_component";
 import { ClockController } from "../../ui/clock";
 import "../events";
 import "../health";
-import { formatLayout, getApplicationName, getMemberName, renderStateIcon, renderStatusMessage } from "./application";
+import {
+  formatLayout,
+  getApplicationName,
+  getLeaderNoun,
+  getMemberName,
+  renderStateIcon,
+  renderStatusMessage,
+} from "./application";
 import { renderFailovers } from "./leader_history";
 import "./member_list";
 import "./application_pane.css";
@@ -67,7 +74,8 @@ export class ApplicationPane extends AppComponent {
       </dl>
       ${isLayoutRecognized ? renderCaveat(view) : nothing}
       ${this.isOnPage ? nothing : renderApplicationEvents(view, path)} ${this.hasMemberList ? memberList : nothing}
-      ${renderFailovers(history, view.now)} ${isLayoutRecognized ? nothing : renderDeclarationHelp(group)}
+      ${renderFailovers(history, view.now, getLeaderNoun(group))}
+      ${isLayoutRecognized ? nothing : renderDeclarationHelp(group)}
     </div>`;
   }
 
@@ -89,7 +97,7 @@ function renderCurrentTerm(group: Group, term: Leadership | undefined, now: numb
   const isCurrent = term && term.until === undefined && (!term.leader || term.session === group.leader_session);
   if (!isCurrent) return nothing;
   const suffix = term.since_or_earlier ? " or earlier" : `, ${formatAge(now - term.since)}`;
-  const title = group.kind === "lock" ? "holder" : "leader";
+  const title = getLeaderNoun(group);
   return html`<dt>${term.leader ? capitalize(title) : `No ${title}`} since</dt>
     <dd>${formatPointInTime(term.since, now)}${suffix}</dd>`;
 }

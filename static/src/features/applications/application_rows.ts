@@ -16,6 +16,7 @@ import {
   formatLayout,
   getApplicationName,
   getApplicationState,
+  getLeaderNoun,
   getMemberName,
   needsAttention,
   renderProblemsOrStatus,
@@ -196,7 +197,7 @@ export class RowRenderer {
       <span class="application-message">
         ${renderProblemsOrStatus(view, group)} ${group.kind ? nothing : html`<u>Declare application</u>`}
       </span>
-      ${hasLeaderBar ? renderLeaderBar(history, view.now, leaderBarHours) : nothing}
+      ${hasLeaderBar ? renderLeaderBar(history, view.now, leaderBarHours, getLeaderNoun(group)) : nothing}
     </a>`;
   }
 

@@ -3,10 +3,12 @@
 import { html, nothing, type TemplateResult } from "lit";
 import { escapeInvisible } from "../../format/names";
 import { formatCount } from "../../format/numbers";
+import { capitalize } from "../../format/text";
 import { formatDuration, formatPointInTime, formatTimeOfDay } from "../../format/times";
 import { renderTruncatedName } from "../../format/truncated_names";
 import type { FailoverTiming, Leadership } from "../../live/protocol";
 import { styles } from "../../ui/styles_directive";
+import type { LeaderNoun } from "./application";
 import "./leader_history.css";
 
 const HOUR_MS = 3_600_000;
@@ -21,7 +23,12 @@ export function getLeaderBarHours(histories: Readonly<Record<string, readonly Le
 }
 
 /** Draws the leader terms of the last `hours` from left to right. Unobserved periods are dotted. */
-export function renderLeaderBar(history: readonly Leadership[], now: number, hours: number): TemplateResult {
+export function renderLeaderBar(
+  history: readonly Leadership[],
+  now: number,
+  hours: number,
+  noun: LeaderNoun,
+): TemplateResult {
   const start = now - hours * HOUR_MS;
   const toPercent = (time: number) => Math.min(100, Math.max(0, ((time - start) / (now - start)) * 100));
   const terms = history.filter(({ until }) => until === undefined || until > start);
@@ -30,9 +37,9 @@ export function renderLeaderBar(history: readonly Leadership[], now: number, hou
     const nextTermStart = terms[index + 1]?.since ?? now;
     return renderGap(toPercent(until), toPercent(nextTermStart));
   });
-  return html`<span class="leader-bar" role="img" aria-label=${describeTerms(terms)}>
+  return html`<span class="leader-bar" role="img" aria-label=${describeTerms(terms, noun)}>
     ${renderGap(0, firstTermLeft)} ${gapsAfterTerms}
-    ${terms.map((term) => renderTerm(term, toPercent(term.since), toPercent(term.until ?? now)))}
+    ${terms.map((term) => renderTerm(term, toPercent(term.since), toPercent(term.until ?? now), noun))}
   </span>`;
 }
 
@@ -43,14 +50,19 @@ function renderGap(left: number, right: number): unknown {
   return html`<i class="is-unobserved" data-tooltip="No data for this period" style=${styles(position)}></i>`;
 }
 
-function renderTerm({ leader, since, until }: Leadership, left: number, right: number): TemplateResult {
+function renderTerm(
+  { leader, since, until }: Leadership,
+  left: number,
+  right: number,
+  noun: LeaderNoun,
+): TemplateResult {
   const isCurrent = until === undefined;
   // The current term keeps a minimum width, however recently it began.
   const position = isCurrent
     ? { left: `min(${left}%, 100% - 5px)`, right: "0" }
     : { left: `${left}%`, width: `${right - left}%` };
   const period = `${formatTimeOfDay(since)} to ${isCurrent ? "now" : formatTimeOfDay(until)}`;
-  const tooltip = `${escapeInvisible(leader) || "No leader"}, ${period}`;
+  const tooltip = `${escapeInvisible(leader) || `No ${noun}`}, ${period}`;
   const currentClass = isCurrent ? "is-current" : "";
   const label = leader && right - left >= MIN_LABELED_WIDTH_PERCENT ? renderTruncatedName(leader) : nothing;
   return html`<i class=${leader ? currentClass : "is-leaderless"} data-tooltip=${tooltip} style=${styles(position)}
@@ -58,12 +70,12 @@ function renderTerm({ leader, since, until }: Leadership, left: number, right: n
   >`;
 }
 
-function describeTerms(terms: readonly Leadership[]): string {
-  if (!terms.length) return "No leader history";
+function describeTerms(terms: readonly Leadership[], noun: LeaderNoun): string {
+  if (!terms.length) return `No ${noun} history`;
   return terms
     .slice(-MAX_DESCRIBED_TERMS)
     .reverse()
-    .map(({ leader, since }) => `${escapeInvisible(leader) || "no leader"} since ${formatTimeOfDay(since)}`)
+    .map(({ leader, since }) => `${escapeInvisible(leader) || `no ${noun}`} since ${formatTimeOfDay(since)}`)
     .join(", before that ");
 }
 
@@ -79,17 +91,20 @@ interface LeaderChange {
  * Renders the list of an application's recent leader changes, with how each came about. `history` lists its terms,
  * oldest first. A term is a period with one leader, or a period without any, in which case `leader` is "".
  */
-export function renderFailovers(history: readonly Leadership[], now: number): unknown {
+export function renderFailovers(history: readonly Leadership[], now: number, noun: LeaderNoun): unknown {
   const [firstTerm] = history;
   if (!firstTerm) return nothing;
-  const heading = html`<h3 class="pane-heading">Failovers</h3>`;
+  const change = noun === "holder" ? "handover" : "failover";
+  const heading = html`<h3 class="pane-heading">${capitalize(change)}s</h3>`;
   const failovers = findFailovers(history);
   if (!failovers.length) {
     return html`${heading}
-      <p class="pane-note">No failover since ${formatPointInTime(firstTerm.since, now)}. There is no earlier data.</p>`;
+      <p class="pane-note">
+        No ${change} since ${formatPointInTime(firstTerm.since, now)}. There is no earlier data.
+      </p>`;
   }
   const hiddenCount = failovers.length - MAX_LISTED_FAILOVERS;
-  const items = failovers.map((failover) => renderFailover(failover, now));
+  const items = failovers.map((failover) => renderFailover(failover, now, noun));
   const overflowNote = html`<details>
     <summary class="pane-note">${formatCount(hiddenCount)} more</summary>
     <ul class="failovers">
@@ -101,7 +116,7 @@ export function renderFailovers(history: readonly Leadership[], now: number): un
       ${items.slice(0, MAX_LISTED_FAILOVERS)}
     </ul>
     ${hiddenCount > 0 ? overflowNote : nothing}
-    <p class="pane-note">ZooKeeper does not show the downtime of a failover.</p>`;
+    ${noun === "leader" ? html`<p class="pane-note">ZooKeeper does not show the downtime of a failover.</p>` : nothing}`;
 }
 
 /**
@@ -122,7 +137,7 @@ export function findFailovers(history: readonly Leadership[]): LeaderChange[] {
   return failovers;
 }
 
-function renderFailover({ previousLeader, newTerm }: LeaderChange, now: number): TemplateResult {
+function renderFailover({ previousLeader, newTerm }: LeaderChange, now: number, noun: LeaderNoun): TemplateResult {
   const { leader } = newTerm;
   const change =
     previousLeader === leader
@@ -132,7 +147,7 @@ function renderFailover({ previousLeader, newTerm }: LeaderChange, now: number):
   // `since_or_earlier` means that the term had already begun when Zooscope first saw it.
   const timing = newTerm.since_or_earlier
     ? "Not observed. It happened at or before this time"
-    : formatFailoverTiming(newTerm.failover);
+    : formatFailoverTiming(newTerm.failover, noun);
   return html`<li>
     <time>${formatPointInTime(newTerm.since, now)}</time>
     <span>${change}${newTerm.timeline ? `, timeline ${newTerm.timeline}` : nothing} <small>${timing}</small></span>
@@ -143,22 +158,27 @@ function renderFailover({ previousLeader, newTerm }: LeaderChange, now: number):
  * Describes how the previous term ended, without a figure that could be taken for the application's downtime. `timing`
  * is undefined if Zooscope did not observe the whole failover.
  */
-export function formatFailoverTiming(timing: FailoverTiming | undefined): string {
+export function formatFailoverTiming(timing: FailoverTiming | undefined, noun: LeaderNoun = "leader"): string {
   if (!timing) return "Duration unknown";
   const vacancy = formatDuration(timing.election_ms);
+  const isLock = noun === "holder";
   // Only the lab knows when a leader failed.
   if (timing.detection_ms !== undefined)
-    return `Detection: ${formatDuration(timing.detection_ms)}. Election: ${vacancy}`;
-  const cause = formatCause(timing);
-  return timing.election_ms >= MIN_SHOWN_VACANCY_MS ? `${cause}. The role was then vacant for ${vacancy}` : cause;
+    return `Detection: ${formatDuration(timing.detection_ms)}. ${isLock ? "Handover" : "Election"}: ${vacancy}`;
+  const cause = formatCause(timing, isLock ? "Lock" : "Role");
+  if (timing.election_ms < MIN_SHOWN_VACANCY_MS) return cause;
+  return `${cause}. ${isLock ? "The lock was then free" : "The role was then vacant"} for ${vacancy}`;
 }
 
 /** The session timeout is the approximate upper bound of the time for which a failure goes unnoticed. */
-function formatCause({ reason, session_timeout_ms: timeoutMs, expired_by: user }: FailoverTiming): string {
+function formatCause(
+  { reason, session_timeout_ms: timeoutMs, expired_by: user }: FailoverTiming,
+  held: "Lock" | "Role",
+): string {
   if (user) return `Session expired by ${escapeInvisible(user)}`;
-  if (reason === "released") return "Role released without a session timeout";
+  if (reason === "released") return `${held} released without a session timeout`;
   const delay = timeoutMs === undefined ? "a session timeout" : `up to about ${formatDuration(timeoutMs)}`;
   return reason === "expired"
     ? `Failure, noticed after ${delay}`
-    : `Role released, or a failure noticed after ${delay}`;
+    : `${held} released, or a failure noticed after ${delay}`;
 }

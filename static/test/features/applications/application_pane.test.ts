@@ -54,6 +54,17 @@ it("lists the failovers with their timing", async () => {
   expect(text).toContain("pg1 to pg3 Failure, noticed after up to about 30 s. The role was then vacant for 36 s");
 });
 
+it("uses no term of an election for a lock", async () => {
+  const failover = { reason: "released", election_ms: 5_000 } as const;
+  const holders = [
+    { leader: "a", session: "session-a", since: NOW - 9_000, until: NOW - 5_000 },
+    { leader: "b", session: "session-b", since: NOW, failover },
+  ];
+  const text = await getPaneText({ kind: "lock", layout: "kazoo Lock", members: [member("b")] }, holders);
+  expect(text).toContain("a to b");
+  expect(text).not.toMatch(/leader|failover|election|role/i);
+});
+
 it("marks the successor", async () => {
   const members = [member("worker-1"), member("worker-2")];
   const text = await getPaneText({

@@ -50,6 +50,6 @@ it("reports an unknown time for a failover that was not observed", async () => {
     { leader: "pg3", since: 20, since_or_earlier: true, session: "0x3" },
   ];
   const now = 30;
-  const list = await mount(renderFailovers(history, now));
+  const list = await mount(renderFailovers(history, now, "leader"));
   expect(list.text()).toContain("Not observed");
 });
