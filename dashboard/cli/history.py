@@ -64,6 +64,7 @@ def events(
     since: int | None, until: int | None, kind: tuple[str, ...], znode: Znode | None, limit: int, follow: bool
 ) -> None:
     """List what happened to the servers, the applications and the tree."""
+    options.check_period(since, until)
     api = Api(znode.cluster if znode else options.get_flags().cluster)
     query = {"from": since, "to": until, "kind": kind, "path": znode and znode.path, "limit": MAX_EVENTS_PER_PAGE}
     response = api.get("/events", **query)
@@ -108,6 +109,7 @@ def history(
     znode: Znode, since: int | None, until: int | None, diff: bool, limit: int, follow: bool, **filters: object
 ) -> None:
     """List the changes of a znode, and who made them. The znode may have been deleted."""
+    options.check_period(since, until)
     api = Api(znode.cluster)
     query = {"path": znode.path, "from": since, "to": until, "gaps": True, **filters}
     query |= {"data": diff or is_json(), "previous": diff or None}

@@ -318,7 +318,7 @@ def write_differences(job: Json, file: TextIO, limit: int = sys.maxsize, only: t
             if row.get("changed_since"):
                 details += filter(None, [" changed since", _describe_author(row)])
             if "side" in row:
-                details.append(f" {SIDE_LABELS[row['side']]}{_describe_author(row)}")
+                details.append(f" {_describe_side(row)}")
             if "mtime" in row and "changed_at" not in row:
                 details.append(f" written {format_zoned_time(row['mtime'], 'seconds')}")
             if "mtimes" in row:
@@ -332,6 +332,14 @@ def write_differences(job: Json, file: TextIO, limit: int = sys.maxsize, only: t
     selected_count = sum(report["counts"].get(status, 0) for status in only)
     if len(rows) < (selected_count if only else counts.total() + report["truncated"]):
         note(f"Only {len(rows):,} znodes are listed.")
+
+
+def _describe_side(row: Json) -> str:
+    """A znode that the last upload did not cover may be older than that upload, so it is not called changed."""
+    author = _describe_author(row)
+    if row["side"] == "znode" and row["status"] in ("extra", "delete", "only-left"):
+        return "not in your last upload" + (author and f", written{author}")
+    return SIDE_LABELS[row["side"]] + author
 
 
 def _describe_author(row: Json) -> str:
@@ -521,6 +529,7 @@ def diff(
     """
     if (right is None) == (since is None) or (right and until is not None):
         raise click.UsageError("Specify either RIGHT, or --since and optionally --until.")
+    options.check_period(since, until)
     rules = {"acl": acl, "allow_stale": options.allows_stale()}
     api = Api(left.cluster)
     if isinstance(right, Znode):

@@ -57,6 +57,12 @@ def _parse_start(text: str) -> int:
     return parse_time(text, may_be_yesterday=True)
 
 
+def check_period(since: int | None, until: int | None) -> None:
+    """Reject a reversed range, whose empty result would look as if nothing had happened."""
+    if since is not None and until is not None and since > until:
+        raise click.UsageError("--since must be earlier than --until.")
+
+
 @dataclass
 class Flags:
     """The options that `command` and `job_questions.answer_options` add."""

@@ -69,8 +69,7 @@ def list_sessions(host: str | None, znode: Znode | None, ended: bool, since: int
         raise click.UsageError("--path cannot be used with --ended. Use 'zooscope history /PATH --recursive'.")
     if not ended and (since or until):
         raise click.UsageError("--since and --until apply only to --ended.")
-    if since and until and since > until:
-        raise click.UsageError("--since must be earlier than --until.")
+    options.check_period(since, until)
     api = Api(znode.cluster if znode else options.get_flags().cluster)
     if ended:
         _list_ended(api, host, since, until)

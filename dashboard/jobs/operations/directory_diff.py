@@ -12,7 +12,7 @@ from dashboard.jobs.operations.drift import ChangedSides
 from dashboard.jobs.operations.upload import format_unrelated_warning
 from dashboard.jobs.operations.zip_source import ZipSource, reject_lfs_pointer
 from dashboard.jobs.running.baseline import Baseline, BaselineStorage
-from dashboard.jobs.running.context import JobContext, NamedZnodes, Outcome, is_system_path
+from dashboard.jobs.running.context import JobContext, NamedZnodes, Outcome, format_znodes, is_system_path
 from dashboard.jobs.running.report import ChangedSide
 from dashboard.jobs.sources import LiveSource
 from dashboard.jobs.subtree import ZnodeItem, is_below, join_path
@@ -41,6 +41,7 @@ class DirectoryDiff(SubtreeDiff):
         self._storage = storage
         self._sides = ChangedSides(context.client, path)
         self._side_counts: Counter[ChangedSide] = Counter()
+        self._never_uploaded_count = 0
         # The bare directories above the current znode that the files lack. They differ only if a descendant does.
         self._bare_directories: list[ZnodeItem] = []
         self._spared_root: str | None = None
@@ -91,7 +92,12 @@ class DirectoryDiff(SubtreeDiff):
             is_written = side != "znode" or znode is None
             if is_written and file.unspecified != "all":
                 self._broken.add(file, znode)
-        self._side_counts[side] += 1
+        # Without a file in either upload, the baseline cannot tell whether the znode has changed since.
+        lacks_file = file is None or file.unspecified == "all"
+        if side == "znode" and znode and lacks_file and item.path not in self._baseline:
+            self._never_uploaded_count += 1
+        else:
+            self._side_counts[side] += 1
         self._sides.add(item.path, side, znode.revision if znode else None)
 
     def _compare_with_file(self, znode: ZnodeItem, file: ZnodeItem) -> None:
@@ -125,7 +131,10 @@ class DirectoryDiff(SubtreeDiff):
         self._report.fields.invalid_files = self._broken.describe_breakage()
         counts = self._side_counts
         parts = [f"{counts[side]:,} {label}" for side, label in SIDE_LABELS.items() if counts[side]]
-        return [f"Changed since your last upload: {', '.join(parts)}."] if parts else []
+        sentences = [f"Changed since your last upload: {', '.join(parts)}."] if parts else []
+        if count := self._never_uploaded_count:
+            sentences.append(f"{format_znodes(count, 'was', 'were')} not in your last upload.")
+        return sentences
 
     @override
     def _list_warnings(self) -> list[str]:

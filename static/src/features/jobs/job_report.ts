@@ -330,7 +330,11 @@ export class JobReport extends AppComponent {
 
   private renderSide(difference: Difference): unknown {
     if (!difference.side) return nothing;
-    return html`<span class="report-side">${SIDE_LABELS[difference.side]}${this.formatAuthor(difference)}</span>`;
+    // A znode that the last upload did not cover may be older than that upload, so it is not called changed.
+    const isUncovered = difference.side === "znode" && ["extra", "delete", "only-left"].includes(difference.status);
+    const author = this.formatAuthor(difference);
+    const label = isUncovered ? `not in your last upload${author && ", written"}` : SIDE_LABELS[difference.side];
+    return html`<span class="report-side">${label}${author}</span>`;
   }
 
   private formatChangedSince(difference: Difference): string {

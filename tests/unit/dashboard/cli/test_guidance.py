@@ -19,6 +19,12 @@ from tests.support.cli import ZOOSCOPE
 NOW = datetime.fromisoformat("2026-03-05T10:00")
 
 
+@pytest.mark.parametrize("command", ["events", "history /a", "diff /a", "sessions --ended"])
+def test_reversed_range_is_a_usage_error(command: str) -> None:
+    with pytest.raises(click.UsageError, match="earlier than --until"):
+        zooscope.main([*command.split(), "--since", "1h", "--until", "2h"], standalone_mode=False)
+
+
 @pytest.mark.parametrize(
     ("line", "advice"),
     [

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from dashboard.cli.jobs import write_differences
 from dashboard.jobs.operations.directory_diff import DirectoryDiff
 from dashboard.jobs.operations.upload import Upload, build_upload_rules
 from dashboard.jobs.operations.zip_source import ZipSource
@@ -333,3 +334,20 @@ async def test_commits_and_other_clients_lose_nothing_silently(seed: int) -> Non
                 name: data for name, data in delivered.items() if name in left_out
             }
             foreign = {name: data for name, data in pipeline.values.items() if data != files.get(name)}
+
+
+async def test_znode_that_is_older_than_the_first_upload_is_not_called_changed() -> None:
+    pipeline = Pipeline("/c", "/c/legacy")
+    pipeline.write("legacy", b"old")
+    await pipeline.upload({"a": b"1"}, delete=False)
+
+    report = await pipeline.upload({"a": b"1"})
+    printed = io.StringIO()
+    write_differences({"kind": "subtree.upload", "path": "/c", "parameters": {}, "report": report}, printed)
+    assert "/c/legacy" in printed.getvalue()
+    assert "changed" not in printed.getvalue()
+
+    source = ZipSource(io.BytesIO(make_zip({"a": b"1"})))
+    diff = await DirectoryDiff(make_context(pipeline.tree), "/c", source, pipeline.baseline).run()
+    assert diff.report["counts"]["only-left"] == 1
+    assert "Changed" not in diff.message
