@@ -13,6 +13,7 @@ from tests.support.embedded_bridge import EmbeddedBridge, running_bridge
 from tests.support.ensemble import BOB_CREDENTIALS, BOB_ONLY_ACL, RunningEnsemble, connected
 from tests.support.history_race import HistoryRace
 from tests.support.timeouts import TIMEOUT_SECONDS
+from zkbridge.features.history import change_recorder
 from zkbridge.storage.config import HistoryConfig
 
 pytestmark = pytest.mark.ensemble
@@ -60,6 +61,16 @@ async def wait_for_value(bridge: EmbeddedBridge, path: str, value: bytes) -> Non
     async with asyncio.timeout(TIMEOUT_SECONDS):
         while (await read_values(bridge, bridge.features.context.tree.zxid + 1)).get(path) != value:
             pass
+
+
+async def test_history_has_a_write_as_soon_as_it_is_acknowledged(
+    client: KazooClient, bridge: EmbeddedBridge, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(change_recorder, "SETTLE_TIMEOUT_SECONDS", TIMEOUT_SECONDS)
+    for version in range(1, 6):
+        client.set("/app", b"new")
+        history = await bridge.call("history.read", path="/app", kind="data")
+        assert [change.version for change in history.changes] == list(range(1, version + 1))
 
 
 async def test_child_that_is_deleted_without_an_event_does_not_outlive_its_parent(
