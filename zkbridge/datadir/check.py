@@ -54,7 +54,7 @@ ZxidRange = tuple[int, int]  # The first and the last zxid, both inclusive.
 class Problem:
     """A problem in a data directory.
 
-    The severity is "error" if the server would not start or if data is missing, and "warning" otherwise.
+    The severity is "error" if the server would not start or if data or all logs are missing, and "warning" otherwise.
 
     Attributes:
         zxid: The affected transaction. If that transaction is unreadable, this is the last one before it.
@@ -132,7 +132,8 @@ class _Check:
             if report.snapshot is not None and not self._directory.logs:
                 message = "There are no transaction logs, so any changes after the snapshot are missing."
                 remedy = "If the server has a dataLogDir, specify it with --log-dir, and include it in backups."
-                self._add_problem(Problem("warning", "no-logs", self._directory.log_dir, message, remedy))
+                # An unused server has no logs either, but its files look like those of a forgotten dataLogDir.
+                self._add_problem(Problem("error", "no-logs", self._directory.log_dir, message, remedy))
         for file in self._directory.misplaced[:1]:
             self._add_fatal_problem(
                 "misplaced-file",

@@ -111,6 +111,8 @@ def format_check_text(
 def _format_verdict(report: ServerReport) -> str:
     if not report.will_start:
         return "WILL NOT START"
+    if [problem.code for problem in report.problems if problem.severity == "error"] == ["no-logs"]:
+        return "will start, but HAS NO LOGS"
     if not report.is_intact:
         return "will start, but DATA IS MISSING"
     if any(problem.code == "disk-full" for problem in report.problems):

@@ -76,7 +76,7 @@ def test_intact_directory_passes(suffix: str, compress: Callable[[bytes], bytes]
         ({"log.1": encode_log(1) + bytes(40) + encode_log(2, 3, 4)[56:]}, 1, ["gap", "damaged-log"]),
         ({"log.1": encode_log(1), "log.5": encode_log(5), "snapshot.5": encode_snapshot(end_zxid=5)}, 0, ["old-gap"]),
         ({"log.1": encode_log(1), "snapshot.1": encode_snapshot(end_zxid=2)}, 1, ["gap"]),
-        ({}, 0, ["no-logs"]),
+        ({}, 1, ["no-logs"]),
     ],
     ids=[
         "torn record",
@@ -416,7 +416,7 @@ def test_time_after_the_end_of_the_logs_is_refused(run: Run, tmp_path: Path) -> 
     ],
     ids=["untouched", "installed", "a member ran from it", "a standalone server ran from it"],
 )
-def test_only_untouched_output_is_exempt_from_the_warning_about_logs(
+def test_only_untouched_output_is_exempt_from_the_error_about_logs(
     changes: dict[str, bytes | None], codes: list[str], run: Run, tmp_path: Path
 ) -> None:
     data_dir = write_data_dir(tmp_path / "data", {"snapshot.0": EMPTY_SNAPSHOT, "log.1": encode_log(1)})
