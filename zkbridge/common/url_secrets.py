@@ -13,13 +13,19 @@ from urllib.parse import quote, unquote
 
 import msgspec
 
-SECRET_PARAMETER_NAME = r"(?:(?<!by)pass(?:w(?:or)?d)?|pwd|auth|secret|token|(?:api|access|account|secret)[_-]?key)"  # noqa: S105
+SECRET_PARAMETER_NAME = (
+    r"(?:(?<!by)pass(?:w(?:or)?d|phrase)?|pwd|auth|secret|token|credentials?"  # noqa: S105
+    r"|(?:api|access|account|secret)[_-]?key)"
+)
 
 
 def _compile_secret(character: str) -> re.Pattern[str]:
-    """Match the value of a secret parameter, or the user and the password before a host, at any depth of encoding."""
+    """Match the value of a secret parameter, or the user and the password before a host, at any depth of encoding.
+
+    A parameter can follow a semicolon, as in JDBC. Only ``&`` ends its value, because a password can have a semicolon.
+    """
     return re.compile(
-        rf"((?:[?&]|%(?:25)*(?:3F|26))[\w.-]{{0,100}}?{SECRET_PARAMETER_NAME}(?:=|%(?:25)*3D))((?:(?!&|%26){character})+)"
+        rf"((?:[?&;]|%(?:25)*(?:3F|26|3B))[\w.-]{{0,100}}?{SECRET_PARAMETER_NAME}(?:=|%(?:25)*3D))((?:(?!&|%26){character})+)"
         rf"|(%(?P<depth>(?:25)*)2F%(?P=depth)2F)((?:(?!%(?P=depth)[23]F){character}){{1,1000}})(?=%(?P=depth)40|@)",
         re.IGNORECASE,
     )
@@ -40,7 +46,7 @@ CODE_CHARS = 12
 
 def may_have_secret(text: str) -> bool:
     """Return False if there is nothing to mask. This is much quicker than decoding and walking JSON."""
-    return ("%" in text or "?" in text or "&" in text) and _SIGN_OF_SECRET.search(text) is not None
+    return ("%" in text or "?" in text or "&" in text or ";" in text) and _SIGN_OF_SECRET.search(text) is not None
 
 
 def replace_secrets(text: str, get_mask: Callable[[str, int], str], *, is_path: bool = False) -> str:

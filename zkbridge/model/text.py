@@ -36,7 +36,7 @@ def remove_credentials(name: str, *, is_truncated: bool = False) -> str:
     Call this before the name is shortened or split, which can make them unrecognizable.
     """
     text = name[:_MAX_SEARCHED_CHARS]
-    if "=" in text or "%" in text:
+    if "=" in text or "%" in text or ": " in text:
         text = _SECRET_PARAMETER.sub(r"\1…", text)
     if "@" in text or "%40" in text:
         text = _USERINFO.sub("", text)

@@ -24,6 +24,8 @@ PATH = build_path("dubbo://10.0.0.1:20880/com.example.Orders?application=orders&
         "dubbo://host:20880/Orders?password={}&side=provider",
         "dubbo://host:20880/Orders?a=1&registry.secretKey=x/{}",
         "dubbo://host:20880/Orders?token={}",
+        "dubbo://host:20880/Orders?passphrase={}",
+        "jdbc:sqlserver://host:20880;user=app;password=a;{}",
         "dubbo://host:20880/Orders?export=dubbo%3A%2F%2Fh%3Fa%3D1%26password%3D{}",
         "dubbo://admin:{}@host:20880/Orders?side=provider",
     ],
