@@ -200,9 +200,15 @@ class Database:
         # Disable secure_delete, which would need enough free disk space for a second copy of the file. VACUUM erases
         # the freed pages anyway.
         connection.execute("PRAGMA secure_delete = OFF").fetchall()
-        keeps_znodes = processor.has_duckdb_files(self._directory.path) and processor.lacks_avx2()
-        erasure.erase(connection, added, time.time() * 1000, keeps_znodes=keeps_znodes)
+        erasure.erase(connection, added, time.time() * 1000, no_purge_reason=self._find_no_purge_reason())
         connection.executescript(f"VACUUM; PRAGMA wal_checkpoint(TRUNCATE); {_PRAGMAS}")
+
+    def _find_no_purge_reason(self) -> str:
+        if not processor.has_duckdb_files(self._directory.path):
+            return ""
+        if not self.config:
+            return "history_size_mb is 0"
+        return processor.NO_AVX2_REASON if processor.lacks_avx2() else ""
 
     def _move_corrupt_file(self) -> None:
         self._disconnect()

@@ -20,7 +20,6 @@ from zkbridge.protocol.events import Event
 from zkbridge.protocol.groups import get_application_root
 from zkbridge.protocol.patch import Json
 from zkbridge.protocol.prefixes import get_prefixes_under, is_covered
-from zkbridge.storage.processor import NO_AVX2_REASON
 
 # Each recorded segment mixes all topics, and what was set aside cannot be examined.
 _ERASED_TABLES = ("segments", "chunks", "counts", "marks", "set_aside")
@@ -58,11 +57,11 @@ def _hash(path: Path) -> str:
     return hashlib.sha256(path.encode()).hexdigest()
 
 
-def erase(connection: sqlite3.Connection, added: Sequence[Path], now_ms: Ms, *, keeps_znodes: bool = False) -> None:
+def erase(connection: sqlite3.Connection, added: Sequence[Path], now_ms: Ms, *, no_purge_reason: str = "") -> None:
     """Erase what may come from the ``added`` paths, and store an event that says so, in one transaction.
 
     Args:
-        keeps_znodes: Whether the history process cannot purge the recorded znodes, because it cannot run on this host.
+        no_purge_reason: Why the history process will not purge the recorded znodes, or '' if it will.
     """
     keep = _Filter(added).keep
     counts: Counter[str] = Counter()
@@ -84,10 +83,10 @@ def erase(connection: sqlite3.Connection, added: Sequence[Path], now_ms: Ms, *, 
                 )
         counted = (format_count(counts[noun], noun) for noun in (*_NOUNS.values(), "other record") if counts[noun])
         detail = format_list(
-            [*(() if keeps_znodes else ["their recorded data"]), "the time travel recording", *counted]
+            [*(() if no_purge_reason else ["their recorded data"]), "the time travel recording", *counted]
         )
-        if keeps_znodes:
-            detail += f". Their recorded znodes remain on disk, and do not expire, because {NO_AVX2_REASON}"
+        if no_purge_reason:
+            detail += f". Their recorded znodes remain on disk, and do not expire, because {no_purge_reason}"
         event = Event("records-erased", now_ms, "zooscope", id=f"erased-{now_ms:.0f}", detail=detail)
         connection.execute(
             "REPLACE INTO records VALUES ('events', ?, ?, ?)", [event.id, now_ms, msgspec.json.encode(event)]

@@ -11,9 +11,11 @@ from zkbridge.features.ensemble.time_series import Row
 from zkbridge.features.notifications.messages import build_notification
 from zkbridge.features.notifications.outbox import Alert, AlertMember
 from zkbridge.model.hidden import PathFilter
+from zkbridge.protocol.events import Event
 from zkbridge.protocol.problems import Incident, Silence
 from zkbridge.storage import erasure
-from zkbridge.storage.database import DATABASE_FORMAT
+from zkbridge.storage.config import HistoryConfig
+from zkbridge.storage.database import DATABASE_FORMAT, Database
 
 
 def test_mixed_records_lose_only_the_hidden_part(tmp_path: Path) -> None:
@@ -42,6 +44,18 @@ def test_mixed_records_lose_only_the_hidden_part(tmp_path: Path) -> None:
     firing = msgspec.json.decode(kept["alert"], type=Alert).firing
     assert firing.problem == secret.id
     assert "secret" not in firing.subject + firing.subject_name + firing.message
+
+
+def test_erasure_admits_that_a_disabled_history_keeps_its_znodes(tmp_path: Path) -> None:
+    (tmp_path / "changes.duckdb").touch()
+    for hidden in ([], ["/secret"]):
+        database = Database(HistoryConfig(str(tmp_path), max_bytes=0), PathFilter(hidden))
+        with database.transaction() as connection:
+            rows = connection.execute("SELECT value FROM records WHERE collection = 'events'").fetchall()
+        database.close().result()
+
+    ((content,),) = rows
+    assert "history_size_mb" in msgspec.json.decode(content, type=Event).detail
 
 
 def test_all_paths_count_as_added_if_the_fingerprint_is_unreadable() -> None:
