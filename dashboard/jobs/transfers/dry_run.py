@@ -30,6 +30,7 @@ from dashboard.jobs.transfers.steps import add_row, build_step, build_writes, it
 from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import Operation
+from zkbridge.protocol.groups import CLICKHOUSE_WRITE_WARNING
 from zkbridge.protocol.timed_text import TimedText, format_text, join_texts
 from zkbridge.protocol.topics import InvalidTopicError, check_new_path
 from zkbridge.protocol.znodes import get_sequence_number
@@ -92,6 +93,7 @@ class TransferDryRun:
         if not options.has_fixed_rules:
             self._ask_about_existing()
             self._ask_about_acls()
+        self._ask_about_clickhouse()
         await self._add_warnings()
         findings = self._collect_findings()
         findings.remarks += counters.describe_advances() + wording.describe_empty_containers(self._empty_containers)
@@ -244,6 +246,13 @@ class TransferDryRun:
             plan.ask("expose_data", wording.EXPOSURE_ADVICE, title=title)
         elif rules.expose_data:
             plan.ask("expose_data")
+
+    def _ask_about_clickhouse(self) -> None:
+        """Only the user knows whether it runs: a server whose znodes are lost has no ephemeral znode either."""
+        is_asked = any(question.parameter == "clients_stopped" for question in self._report.fields.questions)
+        if CLICKHOUSE_WRITE_WARNING in self._plan.warnings.messages and not is_asked:
+            text = "This changes ClickHouse's znodes. If its servers are running, their replicas can lose parts."
+            self._plan.ask("clients_stopped", text)
 
     async def _add_warnings(self) -> None:
         counts, messages = self._report.counts, self._plan.warnings.messages

@@ -9,7 +9,15 @@ from dashboard.jobs.operations.delete import Deletion
 from dashboard.jobs.operations.filtered_delete import DeleteFilter, FilteredDeletion
 from dashboard.jobs.transfers.decisions import TransferRules
 from tests.unit.dashboard.jobs.fake_tree import FakeTree
-from tests.unit.dashboard.jobs.support import READ_ONLY, PlannedJob, create_move, export_subtree, make_copy, make_import
+from tests.unit.dashboard.jobs.support import (
+    READ_ONLY,
+    PlannedJob,
+    create_move,
+    export_subtree,
+    failure_code,
+    make_copy,
+    make_import,
+)
 from zkbridge.protocol.groups import CLICKHOUSE_WRITE_WARNING, Group, WriteWarning
 
 
@@ -26,6 +34,13 @@ async def test_dry_run_warns_about_clickhouse_whose_znodes_are_all_gone() -> Non
     backup = await export_subtree(FakeTree("/ch/tables/01/hits/replicas/a/log_pointer"), "/ch")
     outcome = await make_import(FakeTree(), backup, "/ch").plan()
     assert outcome.report["warnings"] == [CLICKHOUSE_WRITE_WARNING]
+
+
+async def test_transfer_writes_znodes_of_clickhouse_only_if_its_servers_are_stopped() -> None:
+    tree = FakeTree("/a/tables/01/hits/replicas/a/log_pointer")
+    assert (await failure_code(make_copy(tree).run()), tree.batches) == ("needs-choice", [])
+    await make_copy(tree, clients_stopped=True).run()
+    assert "/copy/tables/01/hits/replicas/a/log_pointer" in tree.nodes
 
 
 @pytest.mark.parametrize(
