@@ -162,8 +162,8 @@ def _add_prefix(prefix: str, on_progress: ProgressCallback) -> ProgressCallback:
 def _open(path: Path, log_dir: Path | None, **options: Any) -> int:
     """Browse the tree and its history in the dashboard.
 
-    DIR is a server's dataDir, or its version-2. The files bypass ACLs, so everyone who signs in can read all znodes.
-    See 'zooscope docs post-mortems'.
+    DIR is a server's dataDir, or its version-2. The files bypass ACLs, so you and any viewer whom you invite can read
+    all znodes. See 'zooscope docs post-mortems'.
     """
     return open_site(path.absolute(), (log_dir or path).absolute(), **options)
 

@@ -53,7 +53,7 @@ class DataDirectorySite(Site):
             web_started.cancel()
         self.terminal.print_step("web", f"listening on {self.address.direct_origin}")
         self.print_links()
-        self.terminal.print_line("\n  The files bypass ACLs: everyone who signs in can read all znodes.")
+        self.terminal.print_line("\n  The files bypass ACLs: you, and any viewer whom you invite, can read all znodes.")
         self.terminal.print_line("  Press Ctrl-C to stop.\n")
         async for status in follow_status(self.bridges[0].cluster.socket):
             self._report(status)

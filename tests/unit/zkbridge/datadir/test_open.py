@@ -28,6 +28,17 @@ def test_open_is_rejected_if_shared_authentication_is_configured(
         prepare(tmp_path)
 
 
+@pytest.mark.parametrize("variable", ["ZOOSCOPE_HIDDEN", "ZOOSCOPE_REDACTED", "ZOOSCOPE_CONFIG"])
+def test_open_refuses_restrictions_that_it_cannot_apply(
+    variable: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    config = tmp_path / "zooscope.toml"
+    config.write_text('[clusters.prod]\nzookeeper = "localhost:1"\nhidden = ["/secret"]\n')
+    monkeypatch.setenv(variable, str(config) if variable == "ZOOSCOPE_CONFIG" else "/secret")
+    with pytest.raises(click.ClickException, match=variable):
+        prepare(tmp_path / "data")
+
+
 def test_run_directory_is_not_created_inside_the_data_directory(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
