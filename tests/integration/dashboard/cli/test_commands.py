@@ -401,7 +401,7 @@ def test_shell_completes_commands_and_paths(cli: Client, zk: KazooClient) -> Non
         shell = Client(cli.home, _ZOOSCOPE_COMPLETE="bash_complete", COMP_WORDS=typed, COMP_CWORD=position)
         return [line.partition(",")[2] for line in shell.text("").split()]
 
-    assert complete("zooscope se") == ["serve", "set"]
+    assert complete("zooscope se") == ["serve", "set", "sessions"]
     assert complete("zooscope get /tab/p") == ["/tab/plain", "/tab/plain/"]
     assert "_ZOOSCOPE_COMPLETE" in cli.text("completion zsh")
 

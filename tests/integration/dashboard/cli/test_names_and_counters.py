@@ -47,8 +47,9 @@ def test_directory_with_dated_names_needs_no_flag(cli: Client, client: KazooClie
     assert "counter" not in run(cli, f"cp file:{tmp_path} /releases --yes")
     client.create("/releases/order-0000004711", b"x")
     (tmp_path / "order-0000004711").write_text("y")
+    # A client has created the znode of this file, so the upload asks about that, but not about the counter.
     for _ in ("overwrites", "unchanged"):
-        assert "counter" not in run(cli, f"cp file:{tmp_path} /releases --yes")
+        assert "counter" not in run(cli, f"cp file:{tmp_path} /releases --yes --drift overwrite")
     client.sync("/releases")
     assert client.exists("/releases").cversion == len(DATED_NAMES) + 1
 
