@@ -166,6 +166,13 @@ CHOICES = {
             TRANSFERS,
         ),
         Choice(
+            "clickhouse_stopped",
+            "ClickHouse's znodes",
+            {"No running server uses them": True},
+            "Confirm that no running ClickHouse server uses the znodes that the job changes.",
+            TRANSFERS,
+        ),
+        Choice(
             "undated",
             "Unknown age",
             {"Keep them": "keep", "Delete them": "delete"},

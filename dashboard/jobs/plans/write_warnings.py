@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Sequence
+from typing import Literal
 
 from dashboard.jobs.running.context import BridgeClient
 from zkbridge.protocol.groups import CLICKHOUSE_WRITE_WARNING, WriteWarning, find_write_warning
@@ -17,6 +18,8 @@ UNCHECKED_WARNING = "In on-demand mode, Zooscope cannot check whether an applica
 
 # Every ClickHouse replica has this znode. It identifies a table that the job restores after a deletion.
 _CLICKHOUSE_REPLICA = re.compile(r"/replicas/[^/]+/log_pointer\Z")
+# A running ClickHouse server owns this ephemeral znode in each of its replicas.
+_CLICKHOUSE_PRESENCE = re.compile(r"/replicas/[^/]+/is_active\Z")
 
 
 class WriteWarningCheck:
@@ -29,6 +32,7 @@ class WriteWarningCheck:
     def __init__(self, known: Sequence[WriteWarning] = ()) -> None:
         self._known = known
         self.messages: list[TimedText] = []
+        self._clickhouse_signs: set[Literal["recognized", "replica-written", "running-at-source"]] = set()
 
     def add(self, path: str) -> None:
         warning = find_write_warning(self._known, path) if self._known else None
@@ -38,8 +42,24 @@ class WriteWarningCheck:
             message = CLICKHOUSE_WRITE_WARNING
         else:
             return
+        if message == CLICKHOUSE_WRITE_WARNING:
+            self._clickhouse_signs.add("recognized" if warning else "replica-written")
         if message and message not in self.messages and len(self.messages) < MAX_WARNINGS:
             self.messages.append(message)
+
+    def add_live_ephemeral(self, path: str) -> None:
+        """Note an ephemeral znode that exists at the source now."""
+        if _CLICKHOUSE_PRESENCE.search(path):
+            self._clickhouse_signs.add("running-at-source")
+
+    @property
+    def may_change_clickhouse(self) -> bool:
+        """Whether a running ClickHouse may use the znodes that the job changes.
+
+        A server whose znodes are lost has left no sign at the destination, so a new replica counts too. But if a server
+        uses the source, the new replica is only a copy, such as one in /backup.
+        """
+        return "recognized" in self._clickhouse_signs or self._clickhouse_signs == {"replica-written"}
 
     def has_application(self, root: str) -> bool:
         """Return whether an application that warns about writes has znodes in this subtree."""

@@ -30,7 +30,6 @@ from dashboard.jobs.transfers.steps import add_row, build_step, build_writes, it
 from dashboard.live.bridge_connection import CallError
 from zkbridge.protocol.base import ErrorInfo
 from zkbridge.protocol.editing import Operation
-from zkbridge.protocol.groups import CLICKHOUSE_WRITE_WARNING
 from zkbridge.protocol.timed_text import TimedText, format_text, join_texts
 from zkbridge.protocol.topics import InvalidTopicError, check_new_path
 from zkbridge.protocol.znodes import get_sequence_number
@@ -93,11 +92,13 @@ class TransferDryRun:
         if not options.has_fixed_rules:
             self._ask_about_existing()
             self._ask_about_acls()
-        self._ask_about_clickhouse()
         await self._add_warnings()
         findings = self._collect_findings()
         findings.remarks += counters.describe_advances() + wording.describe_empty_containers(self._empty_containers)
         await self._policy.conclude(findings)
+        if self._plan.warnings.may_change_clickhouse:  # A move adds its last deletions when it concludes.
+            text = "This changes ClickHouse's znodes. If a running server uses them, its replicas can lose parts."
+            self._plan.ask("clickhouse_stopped", text)
         if largest_op := self._largest_op[1]:
             await self._check_operation_size(largest_op)
         self._plan.summary.obstacle = findings.obstacle
@@ -139,6 +140,8 @@ class TransferDryRun:
             self._skip_counts[decision.differs[0] if len(decision.differs) == 1 else ""] += 1
         elif decision.target and decision.differs:
             self._policy.differing_count += 1
+        if znode.kind == "ephemeral" and (live_source := options.live_source):
+            self._plan.warnings.add_live_ephemeral(join_path(live_source.root, znode.path))
         self._unlisted_count += znode.unlisted
         if znode.unlisted or (znode.unreadable and znode.kind != "ephemeral"):
             self._report.fields.incomplete = True
@@ -246,13 +249,6 @@ class TransferDryRun:
             plan.ask("expose_data", wording.EXPOSURE_ADVICE, title=title)
         elif rules.expose_data:
             plan.ask("expose_data")
-
-    def _ask_about_clickhouse(self) -> None:
-        """Only the user knows whether it runs: a server whose znodes are lost has no ephemeral znode either."""
-        is_asked = any(question.parameter == "clients_stopped" for question in self._report.fields.questions)
-        if CLICKHOUSE_WRITE_WARNING in self._plan.warnings.messages and not is_asked:
-            text = "This changes ClickHouse's znodes. If its servers are running, their replicas can lose parts."
-            self._plan.ask("clients_stopped", text)
 
     async def _add_warnings(self) -> None:
         counts, messages = self._report.counts, self._plan.warnings.messages

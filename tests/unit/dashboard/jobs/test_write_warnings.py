@@ -15,6 +15,7 @@ from tests.unit.dashboard.jobs.support import (
     create_move,
     export_subtree,
     failure_code,
+    list_open_questions,
     make_copy,
     make_import,
 )
@@ -39,8 +40,20 @@ async def test_dry_run_warns_about_clickhouse_whose_znodes_are_all_gone() -> Non
 async def test_transfer_writes_znodes_of_clickhouse_only_if_its_servers_are_stopped() -> None:
     tree = FakeTree("/a/tables/01/hits/replicas/a/log_pointer")
     assert (await failure_code(make_copy(tree).run()), tree.batches) == ("needs-choice", [])
-    await make_copy(tree, clients_stopped=True).run()
+    assert list_open_questions(await make_copy(tree, clients_stopped=True).plan()) == ["clickhouse_stopped"]
+    await make_copy(tree, answers={"clickhouse_stopped": True}).run()
     assert "/copy/tables/01/hits/replicas/a/log_pointer" in tree.nodes
+
+
+async def test_running_clickhouse_can_be_copied_elsewhere_but_not_moved() -> None:
+    replica = "/a/tables/01/hits/replicas/a"
+    tree = FakeTree(f"{replica}/log_pointer", f"{replica}/is_active", f"{replica}/parts")
+    tree.nodes[f"{replica}/is_active"].kind = "ephemeral"
+    warnings = [WriteWarning("/a/tables", "unsafe", CLICKHOUSE_WRITE_WARNING)]
+    tree.groups["/a"] = Group("/a", "election", "ClickHouse", [], write_warnings=warnings)
+    assert list_open_questions(await make_copy(tree).plan()) == []
+    move = PlannedJob(tree, create_move, f"{replica}/parts", "/parts", TransferRules())
+    assert list_open_questions(await move.plan()) == ["clickhouse_stopped"]
 
 
 @pytest.mark.parametrize(
