@@ -115,7 +115,8 @@ async def list_changes(request: ApiRequest, query: ReadHistory) -> HttpResponse:
     With `routine=false`, the header `Zooscope-Routine-Count` says how many changes the page's span has besides.
     """
     validate_path(query.path)
-    query = replace(query, include_archive=not query.session)
+    # The caller may look for a write of its own.
+    query = replace(query, include_archive=not query.session, sync=not query.before)
     history = await query_bridge(request, calls.HISTORY_READ, query)
     return HttpResponse(
         msgspec.json.encode(await _serialize_with_origins(request, history.changes)),

@@ -81,6 +81,8 @@ class ReadHistory(ReadValues, frozen=True):
     owners: bool = False
     """Whether to look up ``owner`` and ``removal_cause``."""
     include_archive: Annotated[bool, INTERNAL] = False
+    sync: Annotated[bool, INTERNAL] = False
+    """Whether to wait briefly for the writes that were acknowledged so far."""
     readable: Annotated[Readable, INTERNAL] = EVERYWHERE
     """Outside these subtrees, ``text`` does not match the secrets in names."""
 

@@ -173,6 +173,7 @@ class HistoryCommands:
             include_data=request.data,
             include_previous=request.data and request.previous,
             include_archive=request.include_archive,
+            sync=request.sync,
         )
         changes: list[PastChange] = []
         if request.after:

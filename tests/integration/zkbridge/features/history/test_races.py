@@ -69,7 +69,7 @@ async def test_history_has_a_write_as_soon_as_it_is_acknowledged(
     monkeypatch.setattr(change_recorder, "SETTLE_TIMEOUT_SECONDS", TIMEOUT_SECONDS)
     for version in range(1, 6):
         client.set("/app", b"new")
-        history = await bridge.call("history.read", path="/app", kind="data")
+        history = await bridge.call("history.read", path="/app", kind="data", sync=True)
         assert [change.version for change in history.changes] == list(range(1, version + 1))
 
 
