@@ -23,8 +23,11 @@ _USERINFO = re.compile(
 )
 # A colon that no port follows, in a URL whose "@" may have been cut off.
 _UNFINISHED_USERINFO = re.compile(r"(?<=://)[^/:\[]*:(?!\d{1,5}(?:[/,;?\s]|$)).*", re.DOTALL)
+# Before a colon, only a name that means a secret counts: "svc-auth: host:80" and "compass: node-1" are members' names.
 _SECRET_PARAMETER = re.compile(
-    rf"({SECRET_PARAMETER_NAME}(?: *= *|: +|%3D))"
+    rf"({SECRET_PARAMETER_NAME}(?: *= *|%3D)"
+    r"|(?:auth|authorization|token): +(?:Bearer|Basic) +"
+    r"|(?:passw(?:or)?d|passphrase|pwd|secret|token|(?:api|access|account|secret)[_-]?key): +)"
     r"""(?:'[^']*'|"[^"]*"|\{[^}]*}|[^&;\s]+)""",
     re.IGNORECASE,
 )
