@@ -133,7 +133,8 @@ def test_import_reports_acl_that_cannot_be_restored(api: SignedInUser, client: K
     message = "The ACL of 1 znode cannot be copied, because the file lacks it or its password digests."
     api.wait_for_job(start_delete(api, "/app"))
     dry_run = api.wait_for_job(api.upload("/api/jobs/import", file, path="/app", dry_run="true"))
-    assert message in dry_run["message"], dry_run
+    (question,) = dry_run["report"]["questions"]
+    assert (question["parameter"], question["text"], question["is_open"]) == ("fallback_acl", message, True)
     assert dry_run["report"]["counts"]["conflict"] == 0, dry_run
     assert dry_run["report"]["differences"][:1] == [{"path": "secret", "status": "no-acl", "differs": ["secret"]}]
     job = api.apply("/api/jobs/import", file, path="/app")

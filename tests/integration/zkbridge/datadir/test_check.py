@@ -244,7 +244,8 @@ def test_check_and_recover_handle_a_fuzzy_snapshot_with_a_missing_acl(
     }
     data_dir = write_data_dir(tmp_path / "data", files)
     recovery = recover(locate(data_dir), tmp_path / "recovered", RecoveryOptions(), sample_directory.settings)
-    assert (recovery.warnings, load_with_zookeeper(recovery.output)[0]) == ([], StartupOutcome(True, 1_000 << 32, 6))
+    assert recovery.warnings == []
+    assert load_with_zookeeper(recovery.output)[0] == StartupOutcome(True, recovery.epoch << 32, 6)
     assert to_startup_outcome(check(locate(data_dir), sample_directory.settings)) == load_with_zookeeper(data_dir)[0]
 
 

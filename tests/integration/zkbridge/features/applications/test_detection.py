@@ -55,18 +55,21 @@ async def test_kazoo_recipes_are_detected(stack: Stack, ensemble: RunningEnsembl
         ann.Lock("/lock", "ann").acquire()
 
     await asyncio.to_thread(join_recipes)
-    acquire_task = asyncio.create_task(asyncio.to_thread(bob.Lock("/lock", "bob").acquire))
+    lock = bob.Lock("/lock", "bob")
     expected = {
         "/party": "kazoo Party ann bob",
         "/shallow": "kazoo ShallowParty ann bob",
         "/semaphore": "kazoo Semaphore ann bob",
         "/readers": "kazoo Lock or Election ann bob",
-        "/plain": " ann bob",
+        "/plain": " None None",  # The values of an unknown layout may be secrets, so they name no member.
         "/lock": "kazoo Lock or Election *ann bob",
     }
     async with stack.subscribe("groups") as page:
-        await page.until("all recipes are detected", lambda: expected.items() <= describe_groups(page).items())
-        await asyncio.to_thread(ann.stop)
+        acquire_task = asyncio.create_task(asyncio.to_thread(lock.acquire))
+        try:
+            await page.until("all recipes are detected", lambda: expected.items() <= describe_groups(page).items())
+        finally:
+            await asyncio.to_thread(ann.stop)  # Even after a failure, or the loop waits for bob's thread forever.
         assert await acquire_task
         await page.until("bob holds the lock", lambda: describe_groups(page)["/lock"] == "kazoo Lock or Election *bob")
 
