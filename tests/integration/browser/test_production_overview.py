@@ -65,7 +65,8 @@ def check_healthy_cluster(page: Page, servers: RunningEnsemble, sample: SampleCl
     expect(page.find(".application-state")).to_have_text(STATES_WITHOUT_PROBLEMS)
     expect(page.find(".server-list tr:has(.is-leader) b")).to_have_text(servers.leader())
 
-    sample.enqueue_jobs(300)
+    for number in range(300):  # The feed leaves out sequential znodes, which come and go routinely.
+        sample.put(f"/jobs/reports/report-{number}")
     sample.put(CONFIG_PATH, {"timeout_ms": 4321})
     expect(page.find(".event-feed")).to_contain_text("302 znodes were created under /jobs")
     with servers.client() as client:
