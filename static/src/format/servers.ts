@@ -43,7 +43,10 @@ export function isServing(server: Server): boolean {
 
 /** Whether the cluster is one server without a quorum, which has no elections and no membership to change. */
 export function isStandalone(servers: Readonly<Record<string, Server>> = {}): boolean {
-  return Object.values(servers).some(({ role }) => role === "standalone");
+  return Object.values(servers).some(
+    ({ role, last_seen: lastSeen }) =>
+      role === "standalone" || ((role === "down" || role === "unknown") && lastSeen?.mode === "standalone"),
+  );
 }
 
 type RoleLabels = Record<Server["role"], string>;

@@ -44,10 +44,29 @@ export class WatchQuery {
   }
 }
 
+function hasAnyAnswer({ servers }: Watches): boolean {
+  return servers.some(({ problem }) => !problem);
+}
+
+/** Whether every server listed its watches, and none of the watches was left out. */
+function isComplete(watches: Watches): boolean {
+  return hasAnyAnswer(watches) && !watches.is_incomplete && watches.servers.every(({ problem }) => !problem);
+}
+
+/** Explains an empty list. Only a complete answer shows that there are no watches. */
+export function renderNoWatches(watches: Watches, noun: "watches" | "watchers"): TemplateResult {
+  if (!hasAnyAnswer(watches)) return renderEmptyMessage(`The ${noun} are unknown, because no server listed them.`);
+  return renderEmptyMessage(
+    isComplete(watches) ? `The servers report no ${noun}.` : `No ${noun} are listed, but the list is incomplete.`,
+  );
+}
+
 export function formatWatchSummary(watches: Watches, nowMs: number): string {
   const { watches: watchCount, znodes: znodeCount } = watches;
   const counts = `${pluralize(watchCount, "watch", "watches")} on ${pluralize(znodeCount, "znode")}`;
-  return `${counts}, as of ${formatTimeOfDay(watches.at)}, ${formatTimeAgo(Math.max(0, nowMs - watches.at))}.`;
+  const time = `${formatTimeOfDay(watches.at)}, ${formatTimeAgo(Math.max(0, nowMs - watches.at))}`;
+  if (!hasAnyAnswer(watches)) return `The query failed at ${time}.`;
+  return `${isComplete(watches) ? "" : "Incomplete: "}${counts}, as of ${time}.`;
 }
 
 export function renderQueryError(error: ErrorInfo | null): TemplateResult | typeof nothing {
@@ -116,7 +135,7 @@ export function renderSessionWatches(
           ${session.paths.map((path) => html`<li>${renderWatchedPath(view, path)}</li>`)}
         </ul>
         ${renderOmittedCount(session.count - session.paths.length)}`
-    : renderEmptyMessage("The servers report no watches.");
+    : renderNoWatches(watches, "watches");
   return html`${list}
     <p class="watch-summary">${formatWatchSummary(watches, view.now)}</p>
     ${renderFailedServers(watches)}`;
@@ -142,6 +161,7 @@ export class ZnodeWatchers extends AppComponent {
     const { value, error, isLoading } = this.query;
     const label = value ? "Refresh" : "List watchers";
     return html`<div class="znode-watchers">
+      <h3>Watchers</h3>
       <button
         type="button"
         class="btn-quiet"
@@ -161,7 +181,7 @@ export class ZnodeWatchers extends AppComponent {
       ? html`<ul class="watcher-list">
           ${sessionIds.map((sessionId) => html`<li>${renderWatcherName(this.view, watches, sessionId)}</li>`)}
         </ul>`
-      : renderEmptyMessage("The servers report no watchers.");
+      : renderNoWatches(watches, "watchers");
     return html`${list}
       <p class="watch-summary">${formatWatchSummary(watches, this.view.now)}</p>
       ${renderFailedServers(watches)} ${renderWatchNotes(watches)}`;

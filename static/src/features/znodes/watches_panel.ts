@@ -9,6 +9,7 @@ import {
   formatWatchSummary,
   renderEmptyMessage,
   renderFailedServers,
+  renderNoWatches,
   renderOmittedCount,
   renderQueryError,
   renderWatchedPath,
@@ -55,8 +56,7 @@ export function renderWatchesPanel(
 
 function renderResult(view: ViewState, watches: Watches, { filter, groupBy }: WatchListParams): TemplateResult {
   const servers = watches.servers.filter(({ problem }) => !problem);
-  if (!servers.length)
-    return html`${renderFailedServers(watches)} ${renderEmptyMessage("No server reported its watches.")}`;
+  if (!servers.length) return html`${renderFailedServers(watches)} ${renderNoWatches(watches, "watches")}`;
   const sources = [...new Set(servers.map(({ source }) => source))].join(" and ");
   const groupButtons = (["znode", "session"] as const).map(
     (key) =>
@@ -87,7 +87,7 @@ function renderByZnode(view: ViewState, watches: Watches, filter: string): Templ
     ([path, { sessions }]) =>
       containsIgnoringCase(path, filter) || sessions.some((id) => sessionMatches(watches, id, filter)),
   );
-  if (!matches.length) return renderEmptyMessage(filter ? "No matching watches." : "The servers report no watches.");
+  if (!matches.length) return filter ? renderEmptyMessage("No matching watches.") : renderNoWatches(watches, "watches");
   const rows = matches.slice(0, MAX_ROWS).map(
     ([path, { count, sessions }]) =>
       html`<li>

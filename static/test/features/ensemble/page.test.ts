@@ -83,6 +83,14 @@ describe("ServersPage", () => {
     expect(ensemblePage.text()).toMatch(/Rolling restart.*Reconfigure/);
   });
 
+  it.each(["down", "unknown"] as const)("remembers that a server that is %s was standalone", async (role) => {
+    const permissions = new Set(["ensemble.restart", "ensemble.reconfig"]);
+    const sample = withRoles([role]);
+    sample.ensemble!.servers["1"]!.last_seen = { zxid: "0x5", at: NOW - 5_000, mode: "standalone" };
+    const page = await mountPage(sample, { permissions });
+    expect(page.text()).not.toMatch(/Rolling restart|Reconfigure|Add server/);
+  });
+
   it("omits elections for a standalone server", async () => {
     const sample = withRoles(["standalone"], { quorumExplanation: "This is a single server." });
     // A standalone server has a single leader term, in epoch 0.
