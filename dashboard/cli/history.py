@@ -79,7 +79,7 @@ def events(
             _write_entries(page, follow=follow)
         else:
             table.write((format_time(event["at"]), event["kind"], event["message"]) for event in page)
-        if not follow:
+        if not follow or until is not None:  # --until is always in the past, so there is nothing to wait for.
             return
         _pause()
         if response["events"]:
@@ -116,7 +116,8 @@ def history(
     cluster = api.get("/overview")["cluster"]
     warn_if_behind(cluster)
     table = Table("TIME", "CHANGE", "PATH", "VERSION", "AUTHOR", "CLIENT", "SESSION", "JOB", "MESSAGE")
-    for changes in _read_changes(api, query, limit, follow=follow, has_learner=cluster.get("has_learner", False)):
+    waits = follow and until is None  # --until is always in the past, so there is nothing to wait for.
+    for changes in _read_changes(api, query, limit, follow=waits, has_learner=cluster.get("has_learner", False)):
         if diff:
             _add_diffs(api, changes)
         if is_json():
