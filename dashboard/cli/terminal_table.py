@@ -138,7 +138,7 @@ class TerminalTable:
         for index, width in widths.items():
             cell = cells[index]
             length = measure(cell)
-            if index == last and start + length > self._width:
+            if start + length > self._width:
                 cell = f"\n{' ' * start}".join(_wrap(cell, self._width - start))
             text += self._paint_cell(index, cell)
             start += width + len(GAP)

@@ -117,6 +117,13 @@ def test_fitted_table_keeps_every_path_and_word(width: int) -> None:
         assert all(measure(line) <= width or paths[2] in line for line in text.split("\n"))
 
 
+def test_long_text_wraps_in_any_column() -> None:
+    table = TerminalTable(["PATH", "HOLDER", "MEMBERS"], 60, 100, has_colors=False)
+    text = "\n".join(table.format([["/a", "a", "1"], ["/b", "b", "1"], ["/c", "word " * 20, "3"]]))
+    assert text.count("word") == 20
+    assert max(map(measure, text.split("\n"))) <= 60
+
+
 def test_later_rows_can_fill_a_column_that_was_left_out() -> None:
     table = TerminalTable(["PATH", "SESSION", "CHANGE"], 20, 100, has_colors=False)
     assert table.format([["/a", "-", "data"]]) == ["PATH  CHANGE\n/a    data"]
