@@ -7,12 +7,14 @@ from msgspec import Struct
 from dashboard.accounts.api_request import ApiRequest
 from dashboard.api import actions
 from dashboard.api.routing import Router
+from dashboard.api.schemas import StaleSince
 from dashboard.api.znodes import validate_path
 from dashboard.core import errors
 from dashboard.core.errors import RequestError
 from zkbridge.protocol import application_tables as tables
 from zkbridge.protocol import calls
-from zkbridge.protocol.groups import ApplicationState, Group, Groups, Leadership, LockHold
+from zkbridge.protocol.base import AllowStale
+from zkbridge.protocol.groups import ApplicationState, Group, GroupKind, Groups, Leadership, LockHold
 from zkbridge.protocol.polling import PolledLeader, PollLeader
 from zkbridge.protocol.status import SERVED_STATES, Status, explain_needs_mirror
 
@@ -47,11 +49,14 @@ class Application(Struct):
     """Whether /api/applications/table has details about it."""
     hold: LockHold | None
     """For a lock, since when its holder has held it."""
+    kind: GroupKind
+    """What its znodes are used for, or '' if that is unknown."""
+    stale_since: StaleSince
 
 
 @router.get("", response=list[Application], summary="List applications with their leader and status")
-async def list_applications(request: ApiRequest) -> HttpResponse:
-    """Returns 503 if Zooscope is not connected to the ensemble.
+async def list_applications(request: ApiRequest, allow_stale: AllowStale = False) -> HttpResponse:
+    """Returns 503 if Zooscope is not connected to the ensemble, unless `allow_stale` is set.
 
     If the list is truncated, applications that need attention come first, and the `Zooscope-Omitted-Count` header gives
     the number omitted.
@@ -63,7 +68,9 @@ async def list_applications(request: ApiRequest) -> HttpResponse:
     status = msgspec.convert(snapshots["status"], Status)
     if status.on_demand is not None:
         raise RequestError(explain_needs_mirror("Application monitoring"))
-    if status.state not in SERVED_STATES:
+    # A bridge that started during the outage has no tree, so its empty list would say nothing about the applications.
+    has_last_known_tree = status.stale_since is not None and status.znodes > 0
+    if status.state not in SERVED_STATES and not (allow_stale and has_last_known_tree):
         reason = "Applications cannot be listed because Zooscope does not have the current tree."
         raise RequestError(errors.make_error("not-live", reason, "Try again when the status is LIVE."))
     groups = msgspec.convert(snapshots["groups"], Groups)
@@ -83,6 +90,8 @@ async def list_applications(request: ApiRequest) -> HttpResponse:
             leader_since=_get_leader_since(group, groups.leader_history.get(group.path, [])),
             has_tables=group.has_tables,
             hold=group.hold,
+            kind=group.kind,
+            stale_since=status.stale_since,
         )
         for group in groups.groups.values()
     ]

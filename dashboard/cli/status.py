@@ -109,13 +109,16 @@ def is_checked(cluster: Json) -> bool:
 def _list_applications(api: Api) -> list[Json] | None:
     """Return None if the applications are unknown, so that the rest of the status still works during an outage."""
     try:
-        with api.open("GET", "/applications") as response:
+        with api.open("GET", "/applications", allow_stale=options.allows_stale()) as response:
             if omitted_count := response.headers.get("Zooscope-Omitted-Count"):
                 note(f"Applications that are not shown: {omitted_count}.")
-            return list(response.json())
+            applications: list[Json] = response.json()
     except ApiError as error:
         note(error.message)
         return None
+    if applications:
+        warn_if_stale(applications[0].get("stale_since"))
+    return applications
 
 
 def _select(applications: list[Json], query: str) -> Json:
@@ -145,7 +148,8 @@ def _read_table(api: Api, application: Json, table_id: str | None, terms: str | 
         rows += page["rows"]
         if offset + MAX_PAGE_ROWS >= page["matching"]:
             break
-    warn_if_stale(page.get("stale_since"))
+    if not application.get("stale_since"):  # Otherwise, the list of applications has caused the same warning.
+        warn_if_stale(page.get("stale_since"))
     if warning := page.get("warning"):
         note(warning)
     return page | {"rows": rows}
@@ -187,8 +191,7 @@ def _write_cluster(cluster: Json, servers: list[Json], applications: list[Json] 
         ["server", "role", *server_columns],
         [[server["id"], format_role(server), *map(server.get, server_columns)] for server in servers],
     )
-    has_only_locks = all(app.get("hold") for app in applications or [])
-    leader = "holder" if has_only_locks and sys.stdout.isatty() else "leader"  # Scripts rely on the heading.
+    leader = get_leader_heading(applications or []) if sys.stdout.isatty() else "leader"  # Scripts rely on it.
     _write_section(["application", "path", "status", leader, "members"], build_application_rows(applications or []))
     _write_section(
         ["severity", "check", "problem"],
@@ -204,6 +207,13 @@ def _write_cluster(cluster: Json, servers: list[Json], applications: list[Json] 
     )
     if omitted_count := cluster.get("omitted_count"):
         write(f"Problems that are not shown: {omitted_count:,}.")
+
+
+def get_leader_heading(applications: list[Json]) -> str:
+    are_locks = [app.get("kind") == "lock" for app in applications]
+    if not any(are_locks):
+        return "leader"
+    return "holder" if all(are_locks) else "leader/holder"
 
 
 def build_application_rows(applications: list[Json]) -> list[list[object]]:
@@ -235,7 +245,8 @@ def build_application_rows(applications: list[Json]) -> list[list[object]]:
 def _format_hold(application: Json) -> str:
     if not (hold := application.get("hold")):
         return ""
-    duration = format_duration(max(0, time.time() * 1000 - hold["since"]))
+    known_until = application.get("stale_since") or time.time() * 1000
+    duration = format_duration(max(0, known_until - hold["since"]))
     own_waiter = ", with a waiter from the holder's own session" if hold.get("has_own_waiter") else ""
     return f"held for {'at least ' if hold.get('since_or_earlier') else ''}{duration}{own_waiter}"
 

@@ -59,6 +59,8 @@ async def test_applications_are_listed_with_leader_names(viewer: SignedInUser, h
     orders, leaderless, hive = response.json()
     assert orders == {
         "hold": None,
+        "kind": "election",
+        "stale_since": None,
         "application": "Patroni",
         "name": "orders-db",
         "path": PATRONI_PATH,
@@ -84,6 +86,16 @@ async def test_list_fails_without_live_data(viewer: SignedInUser, anonymous: Bro
     hub.state = "down"
     assert problem(await viewer.browser.get("/api/applications")) == "bridge-unavailable"
     assert problem(await anonymous.get("/api/applications")) == "not-authenticated"
+
+
+async def test_allow_stale_lists_the_last_known_state_only_with_a_tree(viewer: SignedInUser, hub: FakeHub) -> None:
+    hub.topics = make_topics(ORDERS, state="stale")
+    hub.topics["status"] |= {"stale_since": 5.0, "znodes": 9}
+    assert problem(await viewer.browser.get("/api/applications")) == "not-live"
+    [orders] = (await viewer.browser.get("/api/applications?allow_stale=true")).json()
+    assert (orders["leader"], orders["stale_since"]) == ("pg1", 5.0)
+    hub.topics["status"]["znodes"] = 0
+    assert problem(await viewer.browser.get("/api/applications?allow_stale=true")) == "not-live"
 
 
 def collect(values: dict[str, Any]) -> dict[str, Metric]:

@@ -3,8 +3,9 @@ from click.testing import CliRunner
 
 from dashboard.cli.api import Api, Json
 from dashboard.cli.main import zooscope
-from dashboard.cli.status import build_application_rows
+from dashboard.cli.status import build_application_rows, get_leader_heading
 from tests.support.cli import invoke
+from zkbridge.common.durations import format_duration
 
 
 def make_application(kind: str, path: str, state: str = "detected") -> Json:
@@ -29,6 +30,18 @@ def test_many_applications_share_a_row_unless_they_have_a_problem() -> None:
         ["Lock", "35 applications", "detected, unknown", "", 35],
     ]
     assert [row[1] for row in rows[2:]] == [app["path"] for app in failing]
+
+
+@pytest.mark.parametrize(
+    ("kinds", "heading"), [(["lock"], "holder"), (["election", ""], "leader"), (["election", "lock"], "leader/holder")]
+)
+def test_heading_follows_the_kinds_even_if_no_lock_is_held(kinds: list[str], heading: str) -> None:
+    assert get_leader_heading([{"kind": kind, "hold": None} for kind in kinds]) == heading
+
+
+def test_hold_time_ends_at_the_last_known_state() -> None:
+    lock = make_application("Lock", "/lock") | {"hold": {"since": 1_000}, "stale_since": 6_000}
+    assert build_application_rows([lock])[0][3] == f"a (held for {format_duration(5_000)})"
 
 
 @pytest.mark.parametrize("arguments", [["status"], ["history", "/new"]], ids=["status", "history"])
