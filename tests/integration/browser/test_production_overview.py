@@ -94,7 +94,7 @@ def check_keyboard_navigation(page: Page) -> None:
     expect(page.find(".inspector .title")).to_contain_text("server 2")
     page.tab.keyboard.press("Escape")
     press_enter(page, "a", "All activity")
-    expect(page.find(".activity-rows tr", "log_pointer").first).to_be_visible()
+    expect(page.find(".activity-rows tr", CONFIG_PATH).first).to_be_visible()  # Routine changes are hidden.
     page.tab.go_back()
     for tile, name in (("Writes", "usage"), ("Sessions", "sessions"), ("Average latency", "servers")):
         press_enter(page, ".tile", tile)

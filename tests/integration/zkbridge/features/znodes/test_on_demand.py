@@ -348,5 +348,7 @@ def test_fallback_keeps_the_history_and_the_open_problems(ensemble: RunningEnsem
         wait_for("both are reported", lambda: list_problems() >= {("znode-data-size", True), ("tree-too-large", False)})
         zk.set("/recorded", b"")
         assert not has_recorded_value()
-        assert api.apply("/api/jobs/delete", {"path": "/wide", "confirm": "/wide"})["state"] == "done"
+        body = {"path": "/wide", "confirm": "/wide"}
+        assert api.apply("/api/jobs/delete", body)["problem"]["code"] == "needs-choice"  # Nothing is being recorded.
+        assert api.apply("/api/jobs/delete", body | {"destroy_unrecorded": True})["state"] == "done"
         wait_for("the history is back", has_recorded_value, policy.MIN_RETRY_DELAY_SECONDS + TIMEOUT_SECONDS)
