@@ -26,12 +26,8 @@ def test_workload_runs_to_completion_and_can_be_cleared(
     expect(operator.find(".workload-hint")).to_have_text("Tasks: a whole number from 1 to 100,000.")
     expect(operator.button("Start", exact=True)).to_be_disabled()
     task_count_field.fill("300")
-    duration_field.fill("100")  # The workload must outlast the checks of its progress.
+    duration_field.fill("10")
     operator.button("Start", exact=True).click()
-    # The diagram shows the backlog next to the leader, and the queue length and rate next to each worker.
-    expect(overview.find(".load.is-lead + .load-label")).to_have_text(re.compile(r"^\d+ unassigned$"))
-    expect(overview.find(".load.is-worker + .load-label").first).to_have_text(re.compile(r"^\d+ queued · [\d.]+/s$"))
-    expect(overview.find(".diagram-caption")).to_contain_text(re.compile(r"of 300 tasks are done"))
     expect(operator.find(".workload-status")).to_have_text("300 of 300 done, complete")
     expect(operator.find(".workload-check")).to_have_text("300 tasks checked. None was lost or duplicated.")
     expect(overview.find(".load")).to_have_count(0)
@@ -48,15 +44,23 @@ def test_workload_runs_to_completion_and_can_be_cleared(
 
 
 @pytest.mark.thorough
-def test_workers_drop_the_tasks_of_a_cleared_workload(operator: Page) -> None:
+def test_workload_shows_its_progress_until_it_is_cleared(
+    operator: Page, open_page: OpenPage, viewer_state: object
+) -> None:
+    overview = open_page(viewer_state).open()
     operator.open("/lab?tab=workload")
     operator.fill({"Tasks": "100"})
     operator.tab.get_by_label("Time per task").fill("10000")
     operator.button("Start", exact=True).click()
     expect(operator.find(".workload-status")).to_contain_text(re.compile(r"^[1-9] of 100 done"))
+    # The diagram shows the backlog next to the leader, and the queue length and rate next to each worker.
+    expect(overview.find(".load.is-lead + .load-label")).to_have_text(re.compile(r"^\d+ unassigned$"))
+    expect(overview.find(".load.is-worker + .load-label").first).to_have_text(re.compile(r"^\d+ queued · [\d.]+/s$"))
+    expect(overview.find(".diagram-caption")).to_contain_text(re.compile(r"of 100 tasks are done"))
     operator.button("Clear").dblclick()
     operator.button(re.compile(r"^Clear \d+ unfinished")).click()
     expect(operator.find(".workload-state")).to_have_count(0)
+    # The workers must have dropped the slow tasks, or these would wait behind them.
     operator.tab.get_by_label("Time per task").fill("1")
     operator.button("Start", exact=True).click()
     expect(operator.find(".workload-status")).to_have_text("100 of 100 done, complete")
