@@ -13,7 +13,7 @@ from tests.support.cli import Client, Command
 COMMITS = (
     *("30be932b", "c2769996", "f0c7a7e5", "6b722b96", "8799b745", "98c4c67c"),
     *("cb86143b", "31c0f08d", "3e7cb456", "dad1f99d1", "844e9ae19", "c62f61737", "de1589f4a", "e6e251fd1"),
-    "17b7f178a",
+    *("17b7f178a", "9c82bd5bb"),
 )
 CURRENT = "current"
 
