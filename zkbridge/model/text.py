@@ -27,7 +27,8 @@ _UNFINISHED_USERINFO = re.compile(r"(?<=://)[^/:\[]*:(?!\d{1,5}(?:[/,;?\s]|$)).*
 _SECRET_PARAMETER = re.compile(
     rf"({SECRET_PARAMETER_NAME}(?: *= *|%3D)"
     r"|(?:auth|authorization|token): +(?:Bearer|Basic) +"
-    r"|(?:passw(?:or)?d|passphrase|pwd|secret|token|(?:api|access|account|secret)[_-]?key): +)"
+    r"|(?:(?<![a-z-])(?:pass|auth)|passw(?:or)?d|passphrase|pwd|secret|token|credentials?"
+    r"|(?:api|access|account|secret)[_-]?key): +)"
     r"""(?:'[^']*'|"[^"]*"|\{[^}]*}|[^&;\s]+)""",
     re.IGNORECASE,
 )

@@ -81,6 +81,8 @@ def test_names_of_live_sessions_are_not_evicted() -> None:
         ("host=h password = CANARY", "host=h password = …"),
         ("worker password: CANARY", "worker password: …"),
         ("worker token: Bearer CANARY", "worker token: Bearer …"),
+        ("user=a db_pass: CANARY", "user=a db_pass: …"),
+        ("worker credentials: CANARY", "worker credentials: …"),
         ("svc-auth: 10.0.0.1:8080", "svc-auth: 10.0.0.1:8080"),
         ("compass: node-1", "compass: node-1"),
         ("amqp://h?credentials=CANARY", "amqp://h?credentials=…"),
