@@ -44,6 +44,7 @@ async def test_changes_are_serialized_with_all_fields(viewer: SignedInUser, hub:
     assert username
     assert params == {
         "include_archive": True,
+        "sync": True,
         "readable": ("/",),
         "path": "/a",
         "recursive": True,
