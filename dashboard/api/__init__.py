@@ -183,6 +183,9 @@ def _adapt_to_generators(node: object) -> None:
         # msgspec ends a tuple this way, which openapi-python-client rejects. "maxItems" has the same effect.
         if node.get("items") is False:
             del node["items"]
+        # OpenAPI Generator writes invalid Go for the default of a union, such as "" for a string or a list.
+        if node.keys() & {"anyOf", "oneOf"} and node.get("default") is not None:
+            del node["default"]
         if name := _SCHEMA_NAMES.get(node.get("$ref", "").rpartition("/")[2]):
             node["$ref"] = REF_TEMPLATE.format(name=name)
         node = list(node.values())

@@ -143,3 +143,9 @@ def test_every_tag_has_a_description() -> None:
 def test_document_omits_what_stops_a_client_generator(text: str) -> None:
     """The release suite runs the generators."""
     assert text not in api.get_openapi_json("")
+
+
+def test_union_has_no_default_that_breaks_the_go_client() -> None:
+    schemas = api.build_openapi_document()["components"]["schemas"].values()
+    unions = [field for schema in schemas for field in schema.get("properties", {}).values() if "anyOf" in field]
+    assert {field.get("default") for field in unions} == {None}
