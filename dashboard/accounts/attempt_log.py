@@ -41,12 +41,15 @@ def record_failed_sign_in(request: HttpRequest, username: str, message: str) -> 
 
 
 @sync_to_async
-def record_refusal(request: HttpRequest, user: access_context.AnyUser, error: refusals.RefusedError) -> None:
+def record_refusal(
+    request: HttpRequest, user: access_context.AnyUser, error: refusals.RefusedError, *, is_dry_run: bool = False
+) -> None:
     entry = AuditEntry(
         api_token=access_context.get_token_label(user),
         action=error.permission,
         cluster=error.cluster,
         target=error.path[:MAX_TARGET_CHARS],
+        parameters={"dry_run": True} if is_dry_run else {},
     )
     _record(request, "write", user.get_username(), entry, error.info)
 

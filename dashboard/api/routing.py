@@ -177,11 +177,12 @@ class Endpoint:
         """Validate an authenticated request, and call the view."""
         if self._needs_cluster:
             await require_named_cluster(request)
+        arguments = self._parse_arguments(request, path_values)
         try:
-            value = await self._view(request, **self._parse_arguments(request, path_values))
+            value = await self._view(request, **arguments)
         except refusals.RefusedError as error:
             if request.method not in SAFE_METHODS and not request.path_info.startswith(READING_POSTS):
-                await attempt_log.record_refusal(request, request.auth, error)
+                await attempt_log.record_refusal(request, request.auth, error, is_dry_run=_is_dry_run(arguments))
             raise
         if isinstance(value, HttpResponseBase):
             return value
@@ -325,6 +326,11 @@ def _describe_fields(schema: JsonSchema, struct: type[msgspec.Struct], descripti
     for field in msgspec.structs.fields(struct):
         if field.name in descriptions and field.encode_name in schema["properties"]:
             schema["properties"][field.encode_name]["description"] = descriptions[field.name]
+
+
+def _is_dry_run(arguments: dict[str, Any]) -> bool:
+    """A single write has ``dry_run`` as an argument of its view, and a job has it in its body or its query."""
+    return arguments.get("dry_run", False) or any(getattr(value, "dry_run", False) for value in arguments.values())
 
 
 def _is_list(annotation: object) -> bool:
