@@ -149,6 +149,10 @@ def search(filters: Filters, visibility: Visibility) -> QuerySet[AuditEntry]:
         entries = entries.filter(at__gte=_parse_time("since", filters.since, timedelta()))
     if filters.until:
         entries = entries.filter(at__lt=_parse_time("until", filters.until, timedelta(days=1)))
+    if filters.since and filters.until:
+        last_moment = _parse_time("until", filters.until, timedelta(days=1) - timedelta.resolution)
+        if _parse_time("since", filters.since, timedelta()) > last_moment:
+            raise InvalidFilterError("'since' must not be later than 'until'.", field="since")
     return entries
 
 

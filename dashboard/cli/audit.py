@@ -1,5 +1,6 @@
 """``zooscope audit``: show or prune the audit log."""
 
+import sys
 from datetime import UTC, datetime
 
 import click
@@ -29,7 +30,7 @@ def audit(last: int, prune_before: datetime | None) -> None:
         click.echo(f"Deleted {count} audit log {noun} from before {prune_before.date()}.")
         return
     titles = startup.read_served_titles()
-    entries = list(reversed(AuditEntry.objects.all()[:last]))
+    entries = list(reversed(AuditEntry.objects.all()[: min(last, sys.maxsize)]))
     job_ids = store.map_audit_entries([entry.pk for entry in entries if not entry.is_dry_run])
     for entry in entries:
         result = f"{entry.result} ({entry.code})" if entry.code else entry.result

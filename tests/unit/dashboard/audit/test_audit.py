@@ -78,6 +78,7 @@ async def test_entries_are_listed_newest_first_for_current_cluster(
         ({"since": "2026-03-01T16:00"}, [7, 6, 5, 4]),
         ({"until": "2026-03-01T14:00"}, [1, 0]),
         ({"since": "2026-03-02"}, []),
+        ({"since": "2026-03-01T16:00", "until": "2026-03-01"}, [7, 6, 5, 4]),
         ({"until": "2026-03-01"}, [7, 6, 5, 4, 3, 2, 1, 0]),
         ({"since": "2026-03-01T14:00:00+01:00", "user": "ann", "path": "/a", "result": "ok"}, [4, 3, 2, 1]),
     ],
@@ -97,6 +98,7 @@ async def test_filters_select_matching_entries(
         {"action": "x"},
         {"path": "a"},
         {"until": "2026-02-30"},
+        {"since": "2026-03-02", "until": "2026-03-01"},
         {"limit": "0"},
         {"before": "x"},
         # These values once caused an HTTP 500 or an endless export. The dates overflow, and PostgreSQL rejects U+0000.
