@@ -344,6 +344,10 @@ def capture_output(browser: Browser, directory: Path) -> None:
         cluster.put(CONFIG_PATH, CHECKOUT_CONFIG | {"timeout_ms": 5000})
         for name in ("rate-limits", "search"):
             cluster.delete(f"/config/production/{name}")
+        backups = work / "backups"
+        backups.mkdir()
+        backup = f"backup --zookeeper {ensemble.hosts} --learner plain --output {backups}"
+        client.run(f"{backup} --metrics-file {backups}/zooscope_backup.prom").check_returncode()
         connection = tomllib.loads(next(command.home.rglob("connection.toml")).read_text())
         stand_ins = {f"zk{number}:2181": address for number, address in enumerate(ensemble.hosts.split(","), 1)} | {
             "http://localhost:8000": connection["url"].rstrip("/"),

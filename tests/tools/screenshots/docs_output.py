@@ -1,4 +1,7 @@
-"""Run the commands in the documentation's ``console`` blocks, and replace their output."""
+"""Run the commands in the documentation's ``console`` blocks, and replace their output.
+
+An example that needs more than the sample cluster, such as a faulty client, is a ``shell-session`` block instead.
+"""
 
 import contextlib
 import os
