@@ -23,7 +23,7 @@ from zkbridge.launcher.serve import Serve, Trace
 from zkbridge.launcher.site import Address
 from zkbridge.launcher.supervisor import Supervisor
 from zkbridge.launcher.terminal import Terminal
-from zkbridge.upgrades import home as earlier_home
+from zkbridge.upgrades import form_secrets
 
 
 @flags.command(
@@ -65,7 +65,7 @@ def serve(host: str, port: int, no_browser: bool, trace: bool, trace_host: str, 
         if not clusters:
             raise ConfigError(f"{file} defines no cluster.")
     else:
-        earlier_home.rename_form_secrets(connection_store.get_directory(get_home(environ)) / "zooscope.toml")
+        form_secrets.rename_form_secrets(connection_store.get_directory(get_home(environ)) / "zooscope.toml")
         store = ConnectionStore(connection_store.get_directory(get_home(environ)), environ, validate_cluster)
         reject_variables_for_form(environ, store.clusters, store.file)
         configuration = startup.load_configuration(environ)

@@ -6,9 +6,7 @@ history/                    The bridges of both. `directories` moves these, beca
 """
 
 import contextlib
-import hashlib
 import os
-import re
 import shlex
 import sqlite3
 from collections.abc import Collection
@@ -25,9 +23,6 @@ _MARKERS = ("secret-key", _DATABASE_FILE)
 _WEB_FILES = ("origin", "connection.toml", *(_DATABASE_FILE + end for end in ("-wal", "-shm", "-journal")), *_MARKERS)
 
 _PROTOTYPE_HINT = "Nothing was changed. To start from scratch, set ZOOSCOPE_HOME to another directory."
-
-# The Connect form of f0c7a7e5 named a secret file after its cluster. A suffix such as 20260131 is a user's date.
-_FORM_SECRET = re.compile(r'(?<=_file = ")[\w.-]+-(?!20\d{6})[0-9a-f]{8}\.secret(?=")')
 
 
 def upgrade(home: Path, pinned: Collection[Path], port: int | None, *, is_dry_run: bool = False) -> bool:
@@ -102,18 +97,3 @@ def _reject_prototype(web_dir: Path) -> None:
     with contextlib.suppress(sqlite3.Error), contextlib.closing(sqlite3.connect(uri, uri=True)) as database:
         if reason := explain_prototype(database.execute("SELECT app, name FROM django_migrations").fetchall()):
             raise HomeDirectoryError(f"The database {file} {reason}. {_PROTOTYPE_HINT}")
-
-
-def rename_form_secrets(file: Path) -> None:
-    """Give the secret files in the Connect form's ``file`` the names by which the form now knows its own."""
-    with contextlib.suppress(OSError, UnicodeDecodeError):  # The old names work too, but the form cannot change them.
-        text = file.read_bytes().decode()
-        old_names = set(_FORM_SECRET.findall(text))
-        for old_name in old_names:
-            name = f"form-{hashlib.sha256(old_name.encode()).hexdigest()[:16]}.secret"
-            files.write_file(file.with_name(name), file.with_name(old_name).read_bytes())
-            text = text.replace(f'"{old_name}"', f'"{name}"')
-        if old_names:
-            files.write_file(file.resolve(), text.encode())
-        for old_name in old_names:
-            file.with_name(old_name).unlink()
