@@ -20,6 +20,7 @@ from zkbridge import files
 from zkbridge.common.clusters import Cluster, derive_name
 from zkbridge.storage.directory import SET_ASIDE_FILE, StorageError, format_os_error, wait_until_unused
 from zkbridge.storage.ownership import OWNER_FILE, Owner, OwnerKind
+from zkbridge.upgrades.form_secrets import follow_renaming
 from zkbridge.zookeeper.auth import read_principals
 
 _CONNECT_STRING_FILE = "connect-string"
@@ -34,6 +35,9 @@ def read_last_run(web_dir: Path) -> list[Cluster]:
         if not (web_dir / "clusters-source").exists() and not (web_dir / _LAST_RUN_FILE).exists():
             files.write_file(web_dir / _LAST_RUN_FILE, (web_dir / "clusters.json").read_bytes())
         tables = msgspec.json.decode((web_dir / _LAST_RUN_FILE).read_bytes())["clusters"]
+        for table in tables.values():
+            if table.get("digest_file"):  # Its user identifies the owner, and binds the invite links.
+                table["digest_file"] = follow_renaming(table["digest_file"])
         return [
             msgspec.convert({"name": name} | {key: table[key] for key in kept if key in table}, Cluster)
             for name, table in tables.items()

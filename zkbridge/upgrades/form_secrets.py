@@ -2,6 +2,7 @@
 
 import contextlib
 import hashlib
+import os
 import re
 from pathlib import Path
 
@@ -17,10 +18,21 @@ def rename_form_secrets(file: Path) -> None:
         text = file.read_bytes().decode()
         old_names = set(_FORM_SECRET.findall(text))
         for old_name in old_names:
-            name = f"form-{hashlib.sha256(old_name.encode()).hexdigest()[:16]}.secret"
+            name = _derive_name(old_name)
             files.write_file(file.with_name(name), file.with_name(old_name).read_bytes())
             text = text.replace(f'"{old_name}"', f'"{name}"')
         if old_names:
             files.write_file(file.resolve(), text.encode())
         for old_name in old_names:
             file.with_name(old_name).unlink()
+
+
+def follow_renaming(path: str) -> str:
+    """Return where a secret file is now, given the path that an earlier release has recorded."""
+    directory, name = os.path.split(path)
+    renamed = os.path.join(directory, _derive_name(name))
+    return renamed if os.path.exists(renamed) else path
+
+
+def _derive_name(old_name: str) -> str:
+    return f"form-{hashlib.sha256(old_name.encode()).hexdigest()[:16]}.secret"

@@ -12,7 +12,8 @@ from dashboard.cli.startup import check_layout, find_instance
 from tests.unit.zkbridge.launcher.test_state_layout import create
 from zkbridge.common.clusters import Cluster, ConfigError
 from zkbridge.storage.ownership import ClusterDirectories
-from zkbridge.upgrades import directories
+from zkbridge.upgrades import directories, form_secrets
+from zkbridge.zookeeper.auth import read_principals
 
 PROD = Cluster("prod", "zk2:2181,zk1:2181")
 WITH_CHECKSUM = f"prod-{zlib.crc32(b'zk1:2181,zk2:2181'):08x}"
@@ -91,6 +92,19 @@ def test_last_run_outlasts_the_start_of_another_cluster(tmp_path):
     state.prepare_run(web, [PROD], "entry", "", print)
     (web / "clusters.json").write_text('{"clusters": {"prod": {"zookeeper": "zk1:2181"}}}')
     assert [cluster.name for cluster in directories.read_last_run(web)] == ["staging"]
+
+
+def test_last_run_keeps_its_user_after_the_form_secret_is_renamed(tmp_path):
+    """Otherwise its invite links would be bound to an unknown user, and revoked at the first start."""
+    secret = tmp_path / "prod-bc3e1e52.secret"
+    secret.touch(mode=0o600)
+    secret.write_text("reader:password")
+    (tmp_path / "zooscope.toml").write_text(f'digest_file = "{secret.name}"')
+    cluster = {"zookeeper": "zk1:2181", "digest_file": str(secret)}
+    (tmp_path / "clusters.json").write_text(json.dumps({"clusters": {"prod": cluster}}))
+    form_secrets.rename_form_secrets(tmp_path / "zooscope.toml")
+    assert not secret.exists()
+    assert [read_principals(each) for each in directories.read_last_run(tmp_path)] == [("digest:reader",)]
 
 
 def test_stray_key_does_not_displace_the_state_of_serve(tmp_path):
