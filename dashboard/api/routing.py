@@ -154,8 +154,13 @@ class Endpoint:
         self._path_names = frozenset(re.findall(r"(\w+)}", path))
         self._structs = {name: hints[name] for name in ("query", "body") if name in hints}
         arguments = [
-            FieldInfo(name, name, hints[name], msgspec.NODEFAULT if each.default is each.empty else each.default)
-            for name, each in inspect.signature(view).parameters.items()
+            FieldInfo(
+                name,
+                name,
+                hints[name],
+                msgspec.NODEFAULT if parameter.default is parameter.empty else parameter.default,
+            )
+            for name, parameter in inspect.signature(view).parameters.items()
             if name not in ("request", *self._structs)
         ]
         self._argument_names = [field.name for field in arguments]

@@ -150,8 +150,9 @@ def search(filters: Filters, visibility: Visibility) -> QuerySet[AuditEntry]:
     if filters.until:
         entries = entries.filter(at__lt=_parse_time("until", filters.until, timedelta(days=1)))
     if filters.since and filters.until:
-        last_moment = _parse_time("until", filters.until, timedelta(days=1) - timedelta.resolution)
-        if _parse_time("since", filters.since, timedelta()) > last_moment:
+        # A date includes its whole day, so 2026-03-01T16:00 to 2026-03-01 is a valid range.
+        latest_timestamp = _parse_time("until", filters.until, timedelta(days=1) - timedelta.resolution)
+        if _parse_time("since", filters.since, timedelta()) > latest_timestamp:
             raise InvalidFilterError("'since' must not be later than 'until'.", field="since")
     return entries
 

@@ -29,7 +29,7 @@ _LAST_RUN_FILE = "clusters-before-upgrade.json"
 
 def read_last_run(web_dir: Path) -> list[Cluster]:
     """Return the clusters of the last ``serve`` from before 6b722b96, without the settings that no longer exist."""
-    kept = ("zookeeper", "title", "history_dir", "private", "digest_file", "digest_env", "sasl", "tls")
+    retained_keys = ("zookeeper", "title", "history_dir", "private", "digest_file", "digest_env", "sasl", "tls")
     with contextlib.suppress(OSError, ValueError, LookupError, AttributeError, TypeError):
         # Every later ``serve`` writes clusters-source, and then overwrites clusters.json with its own clusters.
         if not (web_dir / "clusters-source").exists() and not (web_dir / _LAST_RUN_FILE).exists():
@@ -39,7 +39,7 @@ def read_last_run(web_dir: Path) -> list[Cluster]:
             if table.get("digest_file"):  # Its user identifies the owner, and binds the invite links.
                 table["digest_file"] = follow_renaming(table["digest_file"])
         return [
-            msgspec.convert({"name": name} | {key: table[key] for key in kept if key in table}, Cluster)
+            msgspec.convert({"name": name} | {key: table[key] for key in retained_keys if key in table}, Cluster)
             for name, table in tables.items()
         ]
     return []
@@ -97,19 +97,19 @@ def _find(roots: Sequence[Path], cluster: Cluster) -> list[tuple[Path, str]]:
     normalized = ",".join(sorted(server.strip() for server in servers.split(","))) + slash + chroot
     with_checksum = f"{cluster.name}-{zlib.crc32(normalized.encode()):08x}"
     patterns = (cluster.name, f"{cluster.name}~*", f"{cluster.name}-{'[0-9a-f]' * 8}")
-    found = []
+    ownerless = []
     for path in (path for root in dict.fromkeys(roots) for pattern in patterns for path in sorted(root.glob(pattern))):
         if any(os.path.exists(path / name) for name in (OWNER_FILE, SET_ASIDE_FILE)):
             continue
         if os.path.exists(path / _CONNECT_STRING_FILE):
-            found.append((path, (path / _CONNECT_STRING_FILE).read_text(errors="replace").strip()))
+            ownerless.append((path, (path / _CONNECT_STRING_FILE).read_text(errors="replace").strip()))
         elif not os.path.exists(path / "state.sqlite"):
             continue
         elif path.name == with_checksum or (path.name == cluster.name and cluster.history_dir):
-            found.append((path, cluster.zookeeper))
+            ownerless.append((path, cluster.zookeeper))
         elif path.name.startswith(f"{cluster.name}-"):  # The cluster had other servers then.
-            found.append((path, ""))
-    return found
+            ownerless.append((path, ""))
+    return ownerless
 
 
 def _infer_kind(cluster: Cluster) -> OwnerKind:

@@ -75,18 +75,18 @@ def _list_moves(home: Path, pinned: Collection[Path], port: int | None) -> list[
             for source in sources
             if os.path.exists(source) and not any(str(source).startswith(str(path)) for path in pinned)
         ]
-    if os.path.exists(state) or not (kept := list_unused(home)):
+    if os.path.exists(state) or not (port_states := list_unused(home)):
         return []
-    if home / f"kept-{port}" in kept:
-        kept = [home / f"kept-{port}"]
-    if len(kept) > 1:
-        choices = "".join(f"\n  {shlex.join(['mv', str(path), str(state)])}" for path in kept)
+    if home / f"kept-{port}" in port_states:
+        port_states = [home / f"kept-{port}"]
+    if len(port_states) > 1:
+        choices = "".join(f"\n  {shlex.join(['mv', str(path), str(state)])}" for path in port_states)
         raise HomeDirectoryError(f"Found the users and the history of several ports. Choose one, and retry:{choices}")
-    _reject_prototype(kept[0] / "web")
-    if os.path.exists(kept[0] / "alerts"):  # Its database is in PostgreSQL.
-        commit = "3a081ce" if any(kept[0].glob("alerts/*/changes")) else "7f53c82"
-        raise HomeDirectoryError(f"The state in {kept[0]} {format_prototype(commit)}. {_PROTOTYPE_HINT}")
-    return [(kept[0], state)]
+    _reject_prototype(port_states[0] / "web")
+    if os.path.exists(port_states[0] / "alerts"):  # Its database is in PostgreSQL.
+        commit = "3a081ce" if any(port_states[0].glob("alerts/*/changes")) else "7f53c82"
+        raise HomeDirectoryError(f"The state in {port_states[0]} {format_prototype(commit)}. {_PROTOTYPE_HINT}")
+    return [(port_states[0], state)]
 
 
 def _reject_prototype(web_dir: Path) -> None:

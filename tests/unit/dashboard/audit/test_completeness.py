@@ -39,7 +39,7 @@ async def test_sign_ins_are_recorded_without_a_mistyped_password(hub: FakeHub) -
     for name in ("ann", "hunter2"):
         with pytest.raises(AssertionError):
             await sign_in(hub, name, "wrong")
-    assert [(each["target"], each["result"], each["client_ip"]) for each in await list_entries("user.sign-in")] == [
+    assert [(entry["target"], entry["result"], entry["client_ip"]) for entry in await list_entries("user.sign-in")] == [
         ("ann", "ok", "127.0.0.1"),
         ("ann", "failed", "127.0.0.1"),
         ("", "failed", "127.0.0.1"),
@@ -55,19 +55,19 @@ async def test_refused_writes_are_recorded_up_to_a_limit(hub: FakeHub, monkeypat
     member = await create_and_sign_in(hub, "pat", "guest")
     await grant(await sync_to_async(users.get_user)("pat"), "manage", "/own", "", "a test")
     await member.post("/api/jobs/copy", {"path": "/pin", "to": "/own/pin", "dry_run": True})
-    assert [(each["target"], each["dry_run"]) for each in await list_entries("znode.read")] == [("/pin", True)]
+    assert [(entry["target"], entry["dry_run"]) for entry in await list_entries("znode.read")] == [("/pin", True)]
     entries = await list_entries("znode.set")
-    assert [(each["user"], "note" in each["parameters"]) for each in entries] == [
+    assert [(entry["user"], "note" in entry["parameters"]) for entry in entries] == [
         *(("ann", False), ("ann", True), ("bob", False), ("bob", True))
     ]
-    assert {(each["target"], each["code"]) for each in entries} == {("/pin", "not-permitted")}
+    assert {(entry["target"], entry["code"]) for entry in entries} == {("/pin", "not-permitted")}
 
 
 async def test_refused_dry_run_is_not_recorded_as_a_write(hub: FakeHub) -> None:
     user = await create_and_sign_in(hub, "ann", "guest")
     for dry_run in ("true", "false"):
         await user.send("put", f"/api/znodes?path=/pin&dry_run={dry_run}", WRITE)
-    assert [each["dry_run"] for each in await list_entries("znode.set")] == [True, False]
+    assert [entry["dry_run"] for entry in await list_entries("znode.set")] == [True, False]
 
 
 async def test_tokens_grants_and_revocations_have_their_details(hub: FakeHub) -> None:

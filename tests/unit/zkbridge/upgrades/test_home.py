@@ -104,7 +104,7 @@ def test_last_run_keeps_its_user_after_the_form_secret_is_renamed(tmp_path):
     (tmp_path / "clusters.json").write_text(json.dumps({"clusters": {"prod": cluster}}))
     form_secrets.rename_form_secrets(tmp_path / "zooscope.toml")
     assert not secret.exists()
-    assert [read_principals(each) for each in directories.read_last_run(tmp_path)] == [("digest:reader",)]
+    assert [read_principals(last) for last in directories.read_last_run(tmp_path)] == [("digest:reader",)]
 
 
 def test_stray_key_does_not_displace_the_state_of_serve(tmp_path):
