@@ -189,7 +189,7 @@ def test_acl_tab_follows_a_recursive_change(operator: Page, demo: Demo) -> None:
     form.get_by_label("Apply recursively").check()
     form.get_by_label("To confirm").fill(f"{ROOT_PATH}/acl-tree")
     operator.button("Dry run").click()
-    form.locator(".btn-main, .btn-danger").last.click()
+    operator.button("Change 2 ACLs").click()
     expect(operator.find(".inspector .acl")).to_contain_text("digest:bob")
 
 
