@@ -1,7 +1,7 @@
 """Expire another client's session: the commands ``session.preview`` and ``session.expire``.
 
-A session is closed at most once. The request is retried on another server only if it is certain that the previous
-server did not close the session.
+The request moves on to another server only if it is certain that the previous server did not close the session.
+A server that does not acknowledge the close is asked once more. That is safe, because a session ID is never reused.
 """
 
 import asyncio
@@ -187,31 +187,57 @@ class SessionExpiryCommands:
         except CommandError as error:
             raise (refusal if error.info.code == "too-large" else error) from None
 
-    async def _close_session(self, session: int, server_id: str, timeout_ms: int, user: str) -> CloseResult:
+    async def _close_on_server(self, session: int, host: str, port: int, timeout_ms: int, user: str) -> CloseResult:
+        """Close a session through one server.
+
+        Raises:
+            SessionNotClosedError: The session was definitely not closed.
+            CommandError: The outcome is unknown, or the close was refused or could not be recorded.
+        """
+
         async def before_close(ephemeral_paths: list[str]) -> None:
             # Unlike the mirror, the server's list includes unreadable znodes and those outside the chroot.
             await self._check_close_size(close_session_bytes(ephemeral_paths))
             self._report_request(session, user, self._client.clock())
 
-        problems: list[str] = []
+        async def close() -> CloseResult:
+            return await close_other_session(
+                session=session,
+                host=host,
+                port=port,
+                timeout_ms=timeout_ms,
+                clock=self._client.clock,
+                before_close=before_close,
+                tls=self._tls,
+                credentials=self._identity,
+            )
+
+        address = format_address(host, port)
         had_ephemerals = session in self._tree.owners
         started_at = time.monotonic()
+        try:
+            return await close()
+        except CloseUnconfirmedError as error:
+            message = f"{address}: {error}. The session may or may not have been expired."
+        if not await self._wait_until_gone(session, had_ephemerals):
+            # Either the client has reconnected and displaced the request, or the bridge has not seen the session end.
+            try:
+                await close()
+            except NoSuchSessionError:
+                pass  # This server knew the session a moment ago, so it has ended even if it was a local one.
+            except SessionNotClosedError, CloseUnconfirmedError, CommandError:
+                raise CommandError("unknown", message, "Check whether it still exists.") from None
+        return CloseResult(address, round((time.monotonic() - started_at) * 1000, 1))
+
+    async def _close_session(self, session: int, server_id: str, timeout_ms: int, user: str) -> CloseResult:
+        problems: list[str] = []
         is_unknown_to_a_server = False
         unchecked_home_servers = self._home_servers(session, server_id)
         for host, port in dict.fromkeys([*self._servers_to_try(session, server_id), *unchecked_home_servers]):
             if is_unknown_to_a_server and (host, port) not in unchecked_home_servers:
                 continue
             try:
-                return await close_other_session(
-                    session=session,
-                    host=host,
-                    port=port,
-                    timeout_ms=timeout_ms,
-                    clock=self._client.clock,
-                    before_close=before_close,
-                    tls=self._tls,
-                    credentials=self._identity,
-                )
+                return await self._close_on_server(session, host, port, timeout_ms, user)
             except NoSuchSessionError:
                 # If the session is global, it has ended. If it is local (localSessionsEnabled), it may still exist,
                 # because only its home server knows about it.
@@ -219,14 +245,6 @@ class SessionExpiryCommands:
                 unchecked_home_servers = [server for server in unchecked_home_servers if server != (host, port)]
             except SessionNotClosedError as error:
                 problems.append(f"{format_address(host, port)}: {error}")
-            except CloseUnconfirmedError as error:
-                if await self._wait_until_gone(session, had_ephemerals):
-                    return CloseResult(format_address(host, port), round((time.monotonic() - started_at) * 1000, 1))
-                raise CommandError(
-                    "unknown",
-                    f"{format_address(host, port)}: {error}. The session may or may not have been expired.",
-                    "Check whether it still exists.",
-                ) from None
         if is_unknown_to_a_server and unchecked_home_servers:
             raise CommandError(
                 "not-live",

@@ -248,10 +248,22 @@ async def test_next_server_is_tried_if_the_close_was_not_sent(monkeypatch: pytes
     assert len(harness.attempts) == 3
 
 
-async def test_no_other_server_is_tried_if_the_close_may_have_been_sent(monkeypatch: pytest.MonkeyPatch) -> None:
-    harness = ExpiryHarness(monkeypatch, CloseUnconfirmedError("the connection was lost"))
+@pytest.mark.parametrize("second_outcome", [SessionNotClosedError("unreachable"), CloseUnconfirmedError("lost again")])
+async def test_no_other_server_is_tried_if_the_close_may_have_been_sent(
+    monkeypatch: pytest.MonkeyPatch, second_outcome: Exception
+) -> None:
+    harness = ExpiryHarness(monkeypatch, CloseUnconfirmedError("the connection was lost"), second_outcome)
     assert (await harness.expect_error(A)).code == "unknown"
-    assert len(harness.attempts) == 1
+    assert [server for _, server, _ in harness.attempts] == ["b:2", "b:2"]
+
+
+@pytest.mark.parametrize("second_outcome", [None, NoSuchSessionError()], ids=["still-open", "already-closed"])
+async def test_unacknowledged_close_is_settled_by_asking_the_server_again(
+    monkeypatch: pytest.MonkeyPatch, second_outcome: Exception | None
+) -> None:
+    harness = ExpiryHarness(monkeypatch, CloseUnconfirmedError("the connection was lost"), second_outcome)
+    assert (await harness.expire(A)).server == "b:2"
+    assert [server for _, server, _ in harness.attempts] == ["b:2", "b:2"]
 
 
 @pytest.mark.parametrize(
