@@ -10,7 +10,9 @@ from websockets.exceptions import WebSocketException
 from websockets.sync.client import ClientConnection, unix_connect
 
 from tests.support.ensemble import connected, delete_recursively
+from tests.support.polling import wait_for
 from tests.support.timeouts import TIMEOUT_SECONDS
+from zkbridge.features.health.server_faults import DIGEST_MISMATCHES
 from zkbridge.lab import credentials, description
 from zkbridge.lab.paths import LAB_ROOT, OPEN_ELECTION
 from zkbridge.lab.scenario_cli import ACTIVE_STATES
@@ -49,6 +51,21 @@ class LabReset:
 
         Block until the demo has settled.
         """
+        self._repair_differences()
+        # ZooKeeper itself can diverge in the elections that tests cause. A server that starts to lead writes a snapshot
+        # with its uncommitted transactions. If another server takes over, it truncates its log but loads that snapshot.
+        if diverged := self._list_diverged_servers():
+            for server_id in diverged:
+                self._call("server.wipe", id=server_id)
+            timeout = DIGEST_MISMATCHES.recovery_ms / 1000 + TIMEOUT_SECONDS
+            wait_for("no server has diverged", lambda: not self._list_diverged_servers(), timeout, interval_seconds=1)
+            self._repair_differences()
+
+    def _list_diverged_servers(self) -> list[str]:
+        problems = self._read_topics(("health",))["health"].get("problems", [])
+        return [problem["subject"] for problem in problems if problem["check"] == DIGEST_MISMATCHES.id]
+
+    def _repair_differences(self) -> None:
         deadline = time.monotonic() + TIMEOUT_SECONDS
         while True:
             try:
@@ -118,12 +135,12 @@ class LabReset:
             time.sleep(POLL_INTERVAL_SECONDS)
         return f"there are {len(nodes)} nodes"
 
-    def _read_topics(self) -> dict[str, Any]:
+    def _read_topics(self, topics: tuple[str, ...] = TOPICS) -> dict[str, Any]:
         values: dict[str, Any] = {}
         with self._connect() as bridge:
-            for topic in TOPICS:
+            for topic in topics:
                 bridge.send(json.dumps({"op": "subscribe", "topic": topic}))
-            while len(values) < len(TOPICS):
+            while len(values) < len(topics):
                 frame = json.loads(bridge.recv(TIMEOUT_SECONDS))
                 if frame["type"] == "snapshot":
                     values[frame["topic"]] = frame["data"]
