@@ -7,7 +7,7 @@ import msgspec
 import pytest
 
 from tests.integration.conftest import Factory
-from tests.support.ensemble import RunningEnsemble
+from tests.support.ensemble import RunningEnsemble, connected
 from tests.support.mirror_harness import clock, running_mirror
 from tests.support.polling import wait_for
 from tests.support.stack import Stack
@@ -103,6 +103,9 @@ async def test_metrics_are_read_from_mntr_and_admin_server(make_ensemble: Factor
             transaction.commit()
             client.create("/seen", ephemeral=True)
             client.get("/seen", watch=lambda event: None)
+            for member in ensemble.plan.members:  # A follower may not have applied the writes yet.
+                with connected(member.address) as local_client:
+                    local_client.sync("/")
             await server_probes.probe_all()
             deadline = time.monotonic() + TIMEOUT_SECONDS
             while len(reports) < 3 or any(report.missing_metrics for report in reports.values()):
