@@ -194,8 +194,15 @@ class SessionExpiryCommands:
             SessionNotClosedError: The session was definitely not closed.
             CommandError: The outcome is unknown, or the close was refused or could not be recorded.
         """
+        first_paths: set[str] | None = None
 
         async def before_close(ephemeral_paths: list[str]) -> None:
+            nonlocal first_paths
+            if first_paths is None:
+                first_paths = set(ephemeral_paths)
+            elif not first_paths.issuperset(ephemeral_paths):
+                # The client has reconnected and created znodes that nobody has reviewed, and that may be protected.
+                raise SessionNotClosedError("the session has new ephemeral znodes")
             # Unlike the mirror, the server's list includes unreadable znodes and those outside the chroot.
             await self._check_close_size(close_session_bytes(ephemeral_paths))
             self._report_request(session, user, self._client.clock())

@@ -100,6 +100,7 @@ class ExpiryHarness:
     def __init__(self, monkeypatch: pytest.MonkeyPatch, *outcomes: object, hidden: PathFilter = NO_FILTER) -> None:
         self.attempts: list[tuple[int, str, int]] = []
         self.records: list[tuple[int, str]] = []
+        self.listed_paths: list[list[str]] = []  # The ephemeral znodes that the server lists in each attempt.
         self.client = FakeClient()
         self.tree = FakeTree()
         self.registry = FakeRegistry()
@@ -114,7 +115,7 @@ class ExpiryHarness:
             outcome = remaining.pop(0) if remaining else None
             if isinstance(outcome, SessionNotClosedError):
                 raise outcome
-            await before_close([])
+            await before_close(self.listed_paths.pop(0) if self.listed_paths else [])
             if isinstance(outcome, Exception):
                 raise outcome
             return CloseResult(f"{host}:{port}", 12.0)
@@ -258,7 +259,7 @@ async def test_no_other_server_is_tried_if_the_close_may_have_been_sent(
 
 
 @pytest.mark.parametrize("second_outcome", [None, NoSuchSessionError()], ids=["still-open", "already-closed"])
-async def test_unacknowledged_close_is_settled_by_asking_the_server_again(
+async def test_unacknowledged_close_is_retried_on_the_same_server(
     monkeypatch: pytest.MonkeyPatch, second_outcome: Exception | None
 ) -> None:
     harness = ExpiryHarness(monkeypatch, CloseUnconfirmedError("the connection was lost"), second_outcome)
@@ -276,6 +277,13 @@ async def test_session_is_reported_as_missing_only_if_its_own_server_confirms_it
     harness = ExpiryHarness(monkeypatch, NoSuchSessionError(), home_outcome)
     assert (await harness.expect_error(A)).code == code
     assert [server for _, server, _ in harness.attempts] == ["b:2", "a:1"]
+
+
+async def test_retry_does_not_close_a_session_with_new_ephemerals(monkeypatch: pytest.MonkeyPatch) -> None:
+    harness = ExpiryHarness(monkeypatch, CloseUnconfirmedError("the connection was lost"))
+    harness.listed_paths = [["/a/1"], ["/a/1", "/a/new"]]
+    assert (await harness.expect_error(A)).code == "unknown"
+    assert len(harness.records) == 1
 
 
 async def test_local_session_is_closed_on_its_own_server(monkeypatch: pytest.MonkeyPatch) -> None:
